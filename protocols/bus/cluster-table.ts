@@ -178,7 +178,7 @@ export const offsetsPerLog = 2 ** 32
 /** Picks the first offset of a replacement log. @param chance random in [0, 1), so that two nodes never start the same log. */
 export function nextLog(offset: Offset, chance: number): Offset {
   // Rounding leaves at least half a range after the offset, for `isLaterLog` and for rebuilt records
-  // (cluster/replication/sending/stored-records.ts)
+  // (src/replication/sending/stored-records.ts)
   return (Math.round(offset / offsetsPerLog) + 1) * offsetsPerLog + Math.floor(chance * (offsetsPerLog / 2))
 }
 

@@ -1,6 +1,6 @@
 // The HTTP requests that nodes of a hive send each other. They carry what is too large for NATS or is needed while NATS is down, such as
 // parts of queries and the files of replicas. Requests and responses are msgpack, with columns in binary. Nodes of different versions work
-// together, so the names of kinds and fields must not change. cluster/replication/older-releases/peer-responses.ts completes the
+// together, so the names of kinds and fields must not change. src/replication/older-releases/peer-responses.ts completes the
 // responses of older releases.
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'

@@ -4,7 +4,7 @@
 //   file of --web.dashboards        is replaced                             stays; a saved file takes precedence
 //   new dashboard                   goes to --web.dashboards if possible    is a saved file
 //
-// Saved files are in the data directory. In a hive, all nodes have them (cluster/replication/documents.ts).
+// Saved files are in the data directory. In a hive, all nodes have them (src/replication/documents.ts).
 import type { DashboardChange as Change, VersionData } from '../../protocols/http/dashboard-edits.ts'
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { PromhiveError } from '../base/errors.ts'

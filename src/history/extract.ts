@@ -1,4 +1,4 @@
-// Copies the samples of one shard back from this server's blocks in the bucket, for a repair (cluster/replication/repair/bucket-repair.ts).
+// Copies the samples of one shard back from this server's blocks in the bucket, for a repair (src/replication/repair/bucket-repair.ts).
 import { appendAll } from '../base/append-all.ts'
 import { ByteWriter } from '../base/bytes.ts'
 import { PromhiveError } from '../base/errors.ts'

@@ -1,6 +1,6 @@
 // Saved dashboards on simulated disks and NATS: a lone node, and hives through crashes, partitions and concurrent saves.
 import { describe, expect, it } from 'vitest'
-import { DocumentReplication } from '../../cluster/replication/documents.ts'
+import { DocumentReplication } from '../../src/replication/documents.ts'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
 import { utf8Text } from '../../src/base/bytes.ts'
 import { silentLogger as logger } from '../../src/base/logger.ts'

@@ -1,8 +1,8 @@
 // All nodes that have a replica of a shard lose power before they have taken a snapshot, and the NATS servers lose what they stored.
 // What had come for the replicas is on the disks of the nodes; where that is lost as well, it is gone for good, and is told.
 import { expect, it } from 'vitest'
-import { goneStatus } from '../../cluster/replication/replicas/data-loss-logger.ts'
-import { writeEveryMs } from '../../cluster/replication/writing/received-records.ts'
+import { goneStatus } from '../../src/replication/replicas/data-loss-logger.ts'
+import { writeEveryMs } from '../../src/replication/writing/received-records.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelValue } from '../../src/model/labels.ts'

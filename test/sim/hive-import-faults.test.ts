@@ -1,6 +1,6 @@
 // Imports of blocks that belong to another Promhive's shards, and imports while nodes are down or late.
 import { expect, it, onTestFinished } from 'vitest'
-import { filesBelow } from '../../cluster/replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../src/replication/replicas/replica-fetcher.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { makeDurableDirectory, replaceFile } from '../../src/ports/disk.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'

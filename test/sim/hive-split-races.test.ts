@@ -2,7 +2,7 @@
 // read many times a second. RUNS=… runs that many seeds, from SEED=… on.
 import { writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { writeEveryMs } from '../../cluster/replication/writing/received-records.ts'
+import { writeEveryMs } from '../../src/replication/writing/received-records.ts'
 import { Gaps } from '../../src/storage/shared/gaps.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'

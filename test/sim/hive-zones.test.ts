@@ -1,6 +1,6 @@
 // Queries read from a replica in their node's zone where there is one, and still see every acknowledged sample.
 import { expect, it, vi } from 'vitest'
-import { HiveLog } from '../../cluster/replication/writing/hive-log.ts'
+import { HiveLog } from '../../src/replication/writing/hive-log.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { seededRng } from '../../src/base/rng.ts'

@@ -1,7 +1,7 @@
 // Writers keep replacing the series of some pods, while queries run at random moments. Each query must find every pod exactly once, all
 // from one write, and from no older one than was acknowledged.
 import { describe, expect, it } from 'vitest'
-import { isolationSource } from '../../cluster/replication/reading/isolation-source.ts'
+import { isolationSource } from '../../src/replication/reading/isolation-source.ts'
 import { QueryService } from '../../src/query/query-service.ts'
 import { shardsQueryable } from '../../src/query/shards-queryable.ts'
 import { Cancel } from '../../src/base/cancel.ts'

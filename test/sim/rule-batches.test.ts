@@ -1,7 +1,7 @@
 // Generated rule groups must give the same samples, alerts, errors and query log as their rules do when each is a group of its own, and
 // these run one after the other. RUNS=… sets the number of seeds, from SEED=… on.
 import { expect, it, vi } from 'vitest'
-import { isolationSource } from '../../cluster/replication/reading/isolation-source.ts'
+import { isolationSource } from '../../src/replication/reading/isolation-source.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { memoryBudget } from '../../src/base/memory/memory-budget.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'

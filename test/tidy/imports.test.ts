@@ -39,7 +39,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/query': [...belowStorage, 'src/storage', 'src/notifier/payload.ts'],
   'src/remote-write': [...belowStorage, 'src/storage/shared'],
   'src/history-thread': [...belowStorage, 'src/storage/shared', 'src/query', 'src/history'],
-  'cluster/replication': [...belowStorage, ...services, 'src/documents', 'actors/membership', 'actors/runtime'],
+  'src/replication': [...belowStorage, ...services, 'src/documents', 'actors/membership', 'actors/runtime'],
   'src/relabel': ['src/base', 'src/model'],
   'src/template': ['src/base', 'src/model'],
   // a mechanism's file has its section of the configuration, too

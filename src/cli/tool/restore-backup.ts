@@ -2,7 +2,7 @@
 // blocks and apply retention to them. The files are copied, not linked, so that damage to the new ones cannot reach the backup.
 import { lchownSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
-import { filesBelow } from '../../../cluster/replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, encodeNotification } from '../../../protocols/alertmanager/notification.ts'
 import { msToNs } from '../../../protocols/alertmanager/timestamp.ts'

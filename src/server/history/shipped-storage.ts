@@ -1,5 +1,5 @@
 // Connects the storage of a server or of a hive to the uploads: they read its windows, and its retention waits for them.
-import { restPart } from '../../../cluster/replication/bucket/hive-shipping.ts'
+import { restPart } from '../../replication/bucket/hive-shipping.ts'
 import type { BlockChecks } from '../../history-thread/block-checks.ts'
 import type { ShippedStorage } from '../../history-thread/shipping.ts'
 import type { HistoryState } from '../../history-thread/state.ts'

@@ -9,7 +9,7 @@ import { planShards, shardsWithoutRoom } from '../../../cluster/placement/plan-s
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import type { ClusterNodeStatus, ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
-import { goneStatus } from '../../../cluster/replication/replicas/data-loss-logger.ts'
+import { goneStatus } from '../../replication/replicas/data-loss-logger.ts'
 import { diskSpaceOf } from '../../../actors/membership/membership.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { lostMs } from '../../../actors/membership/timers.ts'

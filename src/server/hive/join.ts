@@ -16,11 +16,11 @@ import { credentialsOfFile } from '../../../cluster/nats/credentials.ts'
 import { openNatsHive, type NatsHive } from '../../../cluster/nats/hive.ts'
 import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { scopeOf } from '../../../protocols/bus/cluster-table.ts'
-import { isSealed } from '../../../cluster/replication/replicas/sealed-blocks.ts'
+import { isSealed } from '../../replication/replicas/sealed-blocks.ts'
 import { readIdentity } from '../../../actors/membership/identity.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { clusterMetrics } from './cluster-backend.ts'
-import { checkIsOnly, announcePresence } from './one-process.ts'
+import { checkIsOnly, announcePresence } from '../../../actors/membership/one-process.ts'
 
 export type JoinOptions = Readonly<{
   flags: ServeFlags

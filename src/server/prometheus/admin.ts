@@ -18,14 +18,14 @@ import { copyState } from '../storage/backup-state.ts'
 import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { StorageVerification } from '../storage/verification.ts'
 import type { NodeVerification, Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
-import type { ReplicaRepair } from '../../../cluster/replication/repair/replica-repair.ts'
+import type { ReplicaRepair } from '../../replication/repair/replica-repair.ts'
 import { printLoss } from '../../storage/shared/losses.ts'
 import type { Deleting } from '../../history-thread/deleting.ts'
 import { ulidFrom } from '../../tsdb/block/ulid.ts'
 import { originOf } from '../storage/origin.ts'
 import { writeOrigin } from '../../storage/shared/origin-file.ts'
 
-/** Sends an order to the other nodes of a hive, or only to the one with this name. See cluster/replication/peers/admin-orders.ts. */
+/** Sends an order to the other nodes of a hive, or only to the one with this name. See src/replication/peers/admin-orders.ts. */
 export type OrderOthers = (order: AdminOrder, only?: string, own?: Promise<unknown>) => Promise<ReadonlyMap<string, unknown>>
 
 type SnapshotOrder = Extract<AdminOrder, { kind: 'snapshot' | 'startBackup' }>

@@ -1,5 +1,5 @@
 // The documents that users have saved on this node. In a hive, every node shares all kinds, also one that does not allow editing.
-import type { DocumentReplication, ReplicationDependencies } from '../../../cluster/replication/documents.ts'
+import type { DocumentReplication, ReplicationDependencies } from '../../replication/documents.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { DocumentData, DocumentsBackend } from '../../api/prometheus/rules/saved-document-routes.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -89,7 +89,7 @@ export class SavedDocuments implements DocumentsBackend {
       for (const kind of ownedKinds) this.folder(kind).repair()
       return
     }
-    const { DocumentReplication: Replication } = await import('../../../cluster/replication/documents.ts')
+    const { DocumentReplication: Replication } = await import('../../replication/documents.ts')
     const { bus, membership } = hive
     for (const kind of kindNames)
       this.#replications.set(kind, new Replication({ ...this.#deps, bus, membership, folder: this.folder(kind) }))

@@ -4,7 +4,7 @@
 //   exporters ──scrape──▶ nodes a, b, c, … ◀──▶ NATS          nodes ──alerts──▶ Alertmanagers ◀─gossip─▶          Alertmanagers ──▶ pager
 import type { HistoryQueries } from '../../history-thread/querying.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
-import { startOver } from '../../../cluster/replication/replicas/sealed-blocks.ts'
+import { startOver } from '../../replication/replicas/sealed-blocks.ts'
 import { startWorker } from '../../../actors/storage-shard/worker.ts'
 import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
 import { simulatedNats, type SimulatedNats } from '../../../cluster/simulated/nats.ts'

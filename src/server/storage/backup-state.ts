@@ -1,6 +1,6 @@
 // Adds what a node stores besides samples to its part of a backup: the state of its rules and Alertmanager, pushed groups and saved
 // documents. The files get the paths that they have in a data directory by default.
-import { filesBelow } from '../../../cluster/replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { entryFiles, pushedGroupsFile, stateFolders } from '../../../protocols/http/backup-responses.ts'
 import type { Disk } from '../../ports/disk.ts'

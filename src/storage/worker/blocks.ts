@@ -394,7 +394,7 @@ export class WorkerBlocks {
     try {
       meta = this.#metaOf(path)
       if (meta === null) return
-      // The main thread turns it into a foreign block (cluster/replication/repair/block-origins.ts)
+      // The main thread turns it into a foreign block (src/replication/repair/block-origins.ts)
       if (isOfOtherStorage(meta, this.#setup.hive)) return void this.broken.delete(ulid)
       if (isForeign(meta) ? this.#setup.worker !== foreignBlocksWorker : !this.#shards.has(shardOf(meta))) {
         if (isForeign(meta) && this.#foreign.open(ulid)) this.#changed()

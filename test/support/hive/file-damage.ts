@@ -1,5 +1,5 @@
 // What bad sectors and careless people do to the files of a replica.
-import { filesBelow } from '../../../cluster/replication/replicas/replica-fetcher.ts'
+import { filesBelow } from '../../../src/replication/replicas/replica-fetcher.ts'
 import { isBlockOf, shardDirectory } from '../../../src/storage/shared/shard-files.ts'
 import type { Rng } from '../../../src/base/rng.ts'
 import type { SimulatedDisk } from '../../../src/ports/simulated/disk.ts'

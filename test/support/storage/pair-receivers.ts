@@ -1,6 +1,6 @@
 // Receivers of an HA pair in front of a simulated storage. They share one election, as the nodes of a hive do.
 import { expect } from 'vitest'
-import { pairElections } from '../../../cluster/replication/writing/pair-elections.ts'
+import { pairElections } from '../../../src/replication/writing/pair-elections.ts'
 import { operations } from '../../../src/storage/shared/operations.ts'
 import { WriteReceiver } from '../../../src/write-receiver/remote-write.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'

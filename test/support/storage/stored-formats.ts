@@ -1,8 +1,8 @@
 // Fixed data in each format that Promhive stores for itself.
 // Prometheus' own formats are compared with Prometheus elsewhere, and caches need no version.
 import { createHash } from 'node:crypto'
-import { ReceivedRecords } from '../../../cluster/replication/writing/received-records.ts'
-import { encodeSent } from '../../../cluster/replication/sending/sent-positions.ts'
+import { ReceivedRecords } from '../../../src/replication/writing/received-records.ts'
+import { encodeSent } from '../../../src/replication/sending/sent-positions.ts'
 import { PositionsFile } from '../../../src/remote-write/positions-file.ts'
 import { BlockDeletions } from '../../../src/storage/worker/block-deletions.ts'
 import { shardDirectory, writeSnapshot } from '../../../src/storage/shared/shard-files.ts'

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { flagsForApi, parseServeFlags } from '../../../src/config/serve-flags.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { checkIsOnly, announcePresence } from '../../../src/server/hive/one-process.ts'
+import { checkIsOnly, announcePresence } from '../../../actors/membership/one-process.ts'
 import { checkIsAlone, checkPartsRun, settingsOf } from '../../../src/server/prometheus/settings.ts'
 
 it('a second process does not become the node that another one is', async () => {

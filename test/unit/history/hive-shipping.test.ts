@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { HiveShipping, restPart } from '../../../cluster/replication/bucket/hive-shipping.ts'
+import { HiveShipping, restPart } from '../../../src/replication/bucket/hive-shipping.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'

@@ -1,7 +1,7 @@
 // Which stored progress a section of `remote_write` continues from after a restart.
 import { expect, it } from 'vitest'
-import { SplitSending } from '../../../cluster/replication/sending/split-sending.ts'
-import { encodeSent } from '../../../cluster/replication/sending/sent-positions.ts'
+import { SplitSending } from '../../../src/replication/sending/split-sending.ts'
+import { encodeSent } from '../../../src/replication/sending/sent-positions.ts'
 import { loadConfig } from '../../../src/config/prometheus-config.ts'
 import { matchProgress, wantedSections } from '../../../src/remote-write/sections.ts'
 import { memoryFiles } from '../../support/config-files.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { orderOthers } from '../../../cluster/replication/peers/admin-orders.ts'
+import { orderOthers } from '../../../src/replication/peers/admin-orders.ts'
 import { stateFolders } from '../../../protocols/http/backup-responses.ts'
 import { distinctBlocks } from '../../../src/cli/tool/backup.ts'
 import { Admin } from '../../../src/server/prometheus/admin.ts'

@@ -1,0 +1,57 @@
+// Decides which node of a hive uploads (shipping.ts). One node is assigned to this, and another takes over if uploads stall. If two nodes
+// upload at once, the bucket has a window twice, and all readers ignore one of the two blocks.
+import type { Clock } from '../../ports/clock.ts'
+import type { Shipping } from '../../history-thread/shipping.ts'
+
+export type HiveShippingDependencies = Readonly<{
+  clock: Pick<Clock, 'nowMs'>
+  shipping: Pick<Shipping, 'shippedUntilMs' | 'isOverdue'>
+  /** Whether uploading is currently assigned to this node. */
+  isOwn: () => boolean
+  /** The position of this node among all nodes. It staggers takeovers, so that the nodes do not all take over at once. */
+  rank: () => number
+  /** The time up to which the bucket had the hive's samples in the last listing; −∞ if it had none. */
+  uploadedUntilMs: () => number
+}>
+
+/**
+ * The delay between the end of a window and its upload, as a fraction of its length. By then, most shards have written it to blocks, and
+ * late samples have arrived.
+ */
+export const restPart = 7 / 12
+
+/** Another node takes over when a due window has waited this long and uploads have made no progress. Each rank adds to the wait. */
+const patienceMs = 30 * 60_000
+const patienceByRankMs = 10 * 60_000
+
+export class HiveShipping {
+  readonly #deps: HiveShippingDependencies
+  /** Whether this node has taken over from the assigned one. */
+  #hasTakenOver = false
+  /** The end of the bucket's samples as last seen, and when that last changed. */
+  #seenUntilMs = -Infinity
+  #progressMs: number
+
+  constructor(deps: HiveShippingDependencies) {
+    this.#deps = deps
+    this.#progressMs = deps.clock.nowMs()
+  }
+
+  /**
+   * Whether this node should upload now: it is assigned to, or the assigned node has uploaded nothing for too long. That node may be unable
+   * to reach the bucket, or may have been started without one.
+   */
+  async isAtWork(): Promise<boolean> {
+    const { clock, shipping, isOwn, rank, uploadedUntilMs } = this.#deps
+    const untilMs = uploadedUntilMs()
+    if (untilMs !== this.#seenUntilMs) {
+      this.#seenUntilMs = untilMs
+      this.#progressMs = clock.nowMs()
+      if (untilMs !== shipping.shippedUntilMs) this.#hasTakenOver = false
+    }
+    if (isOwn()) this.#hasTakenOver = false
+    if (isOwn() || this.#hasTakenOver) return true
+    const waitMs = patienceMs + rank() * patienceByRankMs
+    return (this.#hasTakenOver = clock.nowMs() - this.#progressMs > waitMs && (await shipping.isOverdue(waitMs)))
+  }
+}

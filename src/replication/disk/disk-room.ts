@@ -1,0 +1,119 @@
+// Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner goes by the same
+// reports, but may have old ones or run an older release, so the node checks for itself: before a copy by the source's report, and
+// afterwards by the real size. Retention does not count a replica until it has passed the second check and become in-sync.
+import type { DiskReport, PendingSize } from '../../../cluster/placement/disk-space.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { Serial } from '../../base/serial.ts'
+import type { ShardId } from '../../model/ids.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
+import { housekeepingEveryMs, pollEveryMs } from '../../../actors/membership/timers.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import { filesBelow } from '../replicas/replica-fetcher.ts'
+
+export type DiskRoomDependencies = Readonly<{
+  workers: Pick<StorageWorkers, 'requestAll' | 'holds'>
+  membership: Membership
+  disk: Disk
+  clock: Clock
+  dataDirectory: string
+  /** See `DiskReport`. */
+  limitBytes: () => number
+}>
+
+/** How long the size of a copy that did not fit is remembered, so that it is not downloaded again and again. */
+const rememberMs = 600_000
+
+export class DiskRoom {
+  readonly #deps: DiskRoomDependencies
+  readonly #measuring = new Serial()
+  #sizes: Pick<DiskReport, 'replicas' | 'shards' | 'pending'> | null = null
+  #measured = { inputs: '', atMs: -Infinity }
+  readonly #rejected = new Map<ShardId, Readonly<{ bytes: number; atMs: number }>>()
+  #timer: Timer | null = null
+  #stopped = false
+  #pending: () => readonly PendingSize[] = () => []
+
+  constructor(deps: DiskRoomDependencies) {
+    this.#deps = deps
+    if (this.#held().length === 0) this.#sizes = { replicas: [], shards: deps.membership.table.rows.length }
+    deps.membership.reportDiskBy(() => this.#report())
+    void this.#poll()
+  }
+
+  countImportsBy(pending: () => readonly PendingSize[]): void {
+    this.#pending = pending
+  }
+
+  #held(): ShardId[] {
+    const { membership, workers } = this.#deps
+    return [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
+  }
+
+  async #poll(): Promise<void> {
+    const { membership, clock } = this.#deps
+    const inputs = [membership.table.revision, ...this.#held(), ...this.#pending()].join()
+    if (inputs !== this.#measured.inputs || clock.monotonicMs() - this.#measured.atMs >= housekeepingEveryMs) {
+      this.#measured = { inputs, atMs: clock.monotonicMs() }
+      // While a worker restarts, the last sizes stay in use.
+      await this.#measure().catch(() => {})
+    }
+    if (!this.#stopped) this.#timer = clock.after(pollEveryMs, () => void this.#poll())
+  }
+
+  #measure(): Promise<void> {
+    const { membership, workers } = this.#deps
+    return this.#measuring.run(async () => {
+      const shards = membership.table.rows.length
+      const pending = this.#pending()
+      this.#sizes = { shards, pending, replicas: (await workers.requestAll(operations.replicaSizes, null)).flat() }
+    })
+  }
+
+  #report(): DiskReport | undefined {
+    const { disk, dataDirectory, limitBytes } = this.#deps
+    if (this.#sizes === null) return undefined
+    try {
+      // Downloads count as free space, because the full size of their replicas is counted anyway.
+      const incoming = `${dataDirectory}/promhive/incoming`
+      const staged = disk.list(incoming).flatMap((name) => (/^\d+$/.test(name) ? filesBelow(disk, `${incoming}/${name}`) : []))
+      const stagedBytes = staged.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
+      return { ...this.#sizes, limitBytes: limitBytes(), freeBytes: disk.space(dataDirectory).freeBytes + stagedBytes }
+    } catch (thrown) {
+      // A failing disk must not stop the heartbeats.
+      if (thrown instanceof PromhiveError) return { ...this.#sizes, limitBytes: 0, freeBytes: 0 }
+      throw thrown
+    }
+  }
+
+  /** Whether replicas of these shards fit beside those that this node has. */
+  admits(added: readonly ShardId[]): boolean {
+    const { membership, clock } = this.#deps
+    const space = diskSpaceOf(membership)
+    const sizeOf = (shard: ShardId): number => {
+      const rejected = this.#rejected.get(shard)
+      const isRecent = rejected !== undefined && clock.monotonicMs() - rejected.atMs < rememberMs
+      return isRecent ? rejected.bytes : space.sizeOf(membership.number, shard)
+    }
+    const bytes = new Set([...this.#held(), ...added]).values().reduce((sum, shard) => sum + sizeOf(shard), 0)
+    return space.fits(membership.number, bytes)
+  }
+
+  /** Measures a replica that was just copied, and returns whether the node stays within its retention limit. */
+  async keeps(shard: ShardId): Promise<boolean> {
+    const { limitBytes, clock } = this.#deps
+    if (limitBytes() === 0) return true
+    await this.#measure()
+    const { replicas } = this.#sizes!
+    if (replicas.reduce((sum, [, bytes]) => sum + bytes, 0) <= limitBytes()) return true
+    this.#rejected.set(shard, { bytes: replicas.find(([its]) => its === shard)?.[1] ?? 0, atMs: clock.monotonicMs() })
+    return false
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#timer?.cancel()
+  }
+}

@@ -1,0 +1,256 @@
+// Keeps saved documents on the disks of all nodes of a hive. NATS carries the messages but stores nothing, so its loss costs nothing.
+//
+//   a save:  lock on each live node, in the order of their numbers ─▶ pull their versions ─▶ compare and write ─▶ let them pull ─▶ unlock
+//   a poll:  compare digests with each live node ─▶ pull the versions that this node lacks
+//
+// Two saves wait for each other if they lock a common node; the second one then sees the first. If they share no node, because the hive is
+// partitioned, both succeed. Their histories are merged later: both versions are kept, and the page reports the conflict.
+//
+// Only members save. A drained node still follows the others, and cannot bring a deleted document back when it is restored, because a hive
+// keeps each deletion for ever. Versions are ordered by their parents; the time only chooses between those that conflict.
+//
+// Subjects are ‹kind›.‹node›.‹request›. Each response is a stream of pieces of bytes.
+import type { Bus } from '../../cluster/ports.ts'
+import { utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import type { DocumentFolder } from '../documents/folder.ts'
+import { hashOf, versionsShape } from '../documents/history.ts'
+import type { Sharing } from '../documents/changes.ts'
+import type { NodeId } from '../model/ids.ts'
+import type { Clock, Timer } from '../ports/clock.ts'
+import { randomId, type Random } from '../ports/random.ts'
+import type { Membership } from '../../actors/membership/membership.ts'
+
+export type ReplicationDependencies = Readonly<{
+  folder: DocumentFolder
+  bus: Bus
+  membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'onChange'>
+  clock: Clock
+  random: Random
+  logger: Logger
+}>
+
+/** `uid` names the lock: a shared dashboard, or the owner of other documents. */
+type Lock = Readonly<{ uid: string; token: string; holder: NodeId }>
+type Requests = Readonly<{
+  /** Takes the digest of all documents. Returns the digest of each one, or none if all are equal. */
+  digests: string
+  versions: string
+  text: Readonly<{ uid: string; hash: string }>
+  /** Returns whether the lock was granted. */
+  lock: Lock
+  unlock: Lock
+  /** Returns when the other node has the versions of node `from` on its disk. */
+  pull: Readonly<{ uid: string; from: NodeId }>
+}>
+type Handlers = { readonly [Name in keyof Requests]: (request: Requests[Name]) => unknown }
+
+const pollEveryMs = 30_000
+/** After a change of the membership, a node that has just started needs a moment until it responds. */
+const pollSoonMs = 2_000
+const deadlineMs = 5_000
+const pullDeadlineMs = 15_000
+/** A lock ends by itself after this time, in case its release is lost. */
+const leaseMs = 30_000
+const lockWaitMs = 10_000
+const lockRetryMs = 50
+/** Well below the largest message of NATS. */
+const pieceBytes = 64 << 10
+
+export class DocumentReplication implements Sharing {
+  readonly folder: DocumentFolder
+  readonly #deps: ReplicationDependencies
+  readonly #locks = new Map<string, Lock & Readonly<{ untilMs: number }>>()
+  readonly #endings: (() => void)[]
+  #timer: Timer | null = null
+  #pollAtMs = Infinity
+  #isStopped = false
+
+  constructor(deps: ReplicationDependencies) {
+    const { folder, membership } = (this.#deps = deps)
+    this.folder = folder
+    const handlers: Handlers = {
+      digests: (all) => (all === digestOf(this.#digests()) ? [] : this.#digests()),
+      versions: (uid) => folder.history.versions(uid),
+      text: ({ uid, hash }) => folder.history.read(uid, hash),
+      lock: (lock) => this.#grant(lock),
+      unlock: (lock) => this.#release(lock),
+      pull: ({ uid, from }) => {
+        this.#checkMember(from)
+        return this.#pull(uid, from)
+      },
+    }
+    this.#endings = Object.entries(handlers).map(([name, handler]) => this.#serve(name, handler as (request: unknown) => unknown))
+    this.#endings.push(membership.onChange(() => this.#pollWithin(pollSoonMs)))
+    folder.repair()
+    this.#pollWithin(0)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    for (const end of this.#endings) end()
+  }
+
+  async exclusively<T>(uid: string, change: () => Promise<T>, lockName: string): Promise<T> {
+    const { membership, random } = this.#deps
+    const lock = { uid: lockName, token: randomId(random), holder: membership.number }
+    this.#checkMember(membership.number)
+    const nodes = this.#liveNodes()
+    try {
+      const others: NodeId[] = []
+      for (const node of nodes) if ((await this.#lock(node, lock)) && node !== membership.number) others.push(node)
+      if (others.length === 0 && this.#members().length > 1)
+        throw new PromhiveError(
+          'UNAVAILABLE',
+          `cannot change the ${this.folder.kind.noun}: no other node of the hive responds, and two nodes must store it`,
+        )
+      await Promise.all(others.map((node) => this.#pull(uid, node)))
+      const result = await change()
+      const acks = await Promise.allSettled(others.map((node) => this.#request(node, 'pull', { uid, from: membership.number })))
+      if (others.length > 0 && acks.every(({ status }) => status === 'rejected'))
+        throw new PromhiveError(
+          'UNAVAILABLE',
+          `cannot confirm the change of the ${this.folder.kind.noun}: so far only this node has stored it. Try again`,
+        )
+      return result
+    } finally {
+      this.#release(lock)
+      for (const node of nodes) if (node !== membership.number) this.#request(node, 'unlock', lock).catch(() => {})
+    }
+  }
+
+  /** Waits for the lock of a node. False if the node does not respond. */
+  async #lock(node: NodeId, lock: Lock): Promise<boolean> {
+    const { clock, membership } = this.#deps
+    const untilMs = clock.monotonicMs() + lockWaitMs
+    while (clock.monotonicMs() < untilMs) {
+      const isGranted =
+        node === membership.number
+          ? this.#grant(lock)
+          : await this.#request(node, 'lock', lock)
+              .then(parsed)
+              .catch(() => null)
+      if (isGranted !== false) return isGranted === true
+      await clock.sleep(lockRetryMs)
+    }
+    throw new PromhiveError('UNAVAILABLE', `cannot change the ${this.folder.kind.noun}: another node is changing it. Try again`)
+  }
+
+  #grant(lock: Lock): boolean {
+    const nowMs = this.#deps.clock.monotonicMs()
+    for (const [uid, { holder, untilMs }] of this.#locks)
+      if (untilMs < nowMs || !this.#liveNodes().includes(holder)) this.#locks.delete(uid)
+    if ((this.#locks.get(lock.uid)?.token ?? lock.token) !== lock.token) return false
+    this.#locks.set(lock.uid, { ...lock, untilMs: nowMs + leaseMs })
+    return true
+  }
+
+  #release({ uid, token }: Lock): void {
+    if (this.#locks.get(uid)?.token === token) this.#locks.delete(uid)
+  }
+
+  async #pull(uid: string, node: NodeId): Promise<void> {
+    const { history } = this.folder
+    const versions = history.lacking(uid, versionsShape(parsed(await this.#request(node, 'versions', uid)), 'versions'))
+    const texts = new Map<string, Uint8Array>()
+    for (const { hash } of versions) {
+      if (hash === '' || texts.has(hash) || history.hasText(uid, hash)) continue
+      try {
+        texts.set(hash, await this.#request(node, 'text', { uid, hash }))
+      } catch (thrown) {
+        // One damaged or just removed text must not keep the others from spreading
+        if (!(thrown instanceof PromhiveError) || !['NOT_FOUND', 'STORAGE_CORRUPT'].includes(thrown.code)) throw thrown
+      }
+    }
+    if (this.#isStopped) throw new PromhiveError('UNAVAILABLE', 'cannot store a document: this node is stopping')
+    this.folder.merge(uid, versions, texts)
+  }
+
+  #pollWithin(delayMs: number): void {
+    const { clock } = this.#deps
+    if (this.#isStopped || this.#pollAtMs <= clock.monotonicMs() + delayMs) return
+    this.#timer?.cancel()
+    this.#pollAtMs = clock.monotonicMs() + delayMs
+    this.#timer = clock.after(delayMs, () => {
+      this.#pollAtMs = Infinity
+      void this.#poll().then(() => this.#pollWithin(pollEveryMs))
+    })
+  }
+
+  async #poll(): Promise<void> {
+    const { membership, logger } = this.#deps
+    this.folder.repair()
+    for (const node of this.#liveNodes()) {
+      if (node === membership.number) continue
+      const own = this.#digests()
+      // Nodes of older releases, and nodes that are starting, do not respond
+      const theirs = (await this.#request(node, 'digests', digestOf(own))
+        .then(parsed)
+        .catch(() => [])) as typeof own
+      const known = new Map(own)
+      try {
+        for (const [uid, digest] of theirs) if (known.get(uid) !== digest) await this.#pull(uid, node)
+      } catch (thrown) {
+        if (!this.#isStopped) logger.warn({ node, err: messageOf(thrown) }, 'Cannot fetch saved documents from another node')
+      }
+    }
+  }
+
+  #digests(): readonly (readonly [uid: string, digest: string])[] {
+    const { history } = this.folder
+    return history.uids().map((uid) => [uid, digestOf(history.versions(uid).map(({ id }) => id))])
+  }
+
+  #members(): readonly NodeId[] {
+    return this.#deps.membership.table.nodes.flatMap(({ number, state }) => (state === 'left' ? [] : [number]))
+  }
+
+  /** Members do not poll a drained node, so a change that only it has stored would be lost. */
+  #checkMember(node: NodeId): void {
+    if (!this.#members().includes(node))
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot change the ${this.folder.kind.noun} on a node that was drained: use a member of the hive`,
+      )
+  }
+
+  #liveNodes(): readonly NodeId[] {
+    const { membership } = this.#deps
+    return this.#members()
+      .filter((node) => node === membership.number || membership.isAlive(node))
+      .sort((a, b) => a - b)
+  }
+
+  async #request<Name extends keyof Requests>(node: NodeId, name: Name, body: Requests[Name]): Promise<Uint8Array> {
+    const pieces: Uint8Array[] = []
+    for await (const piece of this.#deps.bus.stream(
+      `${this.folder.kind.subject}.${node}.${name}`,
+      { body },
+      name === 'pull' ? pullDeadlineMs : deadlineMs,
+    ))
+      pieces.push(piece.body as Uint8Array)
+    return Buffer.concat(pieces)
+  }
+
+  /** Sends the handler's result as it is if it is bytes, and otherwise as JSON. */
+  #serve(name: string, handler: (request: unknown) => unknown): () => void {
+    const { bus, membership } = this.#deps
+    return bus.subscribe(`${this.folder.kind.subject}.${membership.number}.${name}`, ({ body }, reply) => {
+      const respond = async (): Promise<void> => {
+        const result = await handler(body)
+        const bytes = result instanceof Uint8Array ? result : utf8Bytes(JSON.stringify(result ?? null))
+        for (let at = 0; at < bytes.length && reply.wanted; at += pieceBytes) {
+          reply.send({ body: new Uint8Array(bytes.subarray(at, at + pieceBytes)) })
+          await reply.room()
+        }
+        reply.end()
+      }
+      respond().catch((thrown: unknown) => reply.fail(thrown))
+    })
+  }
+}
+
+const parsed = (bytes: Uint8Array): unknown => JSON.parse(utf8Text(bytes))
+const digestOf = (value: unknown): string => hashOf(utf8Bytes(JSON.stringify(value)))

@@ -1,0 +1,81 @@
+// Releases before 0.3 cannot import blocks, so in a hive with such a member every node needs the blocks that this one had before it joined
+// (sealed-blocks.ts). This node asks each of the others to fetch them, and writes the file `told-‹node›` when that node has done so.
+// When no node needs the blocks, it removes the directory.
+//
+//   ‹data›/promhive/brought/{blocks/‹ULID›/…, told-‹node›}
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { every, type Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { transferredFiles, type ReplicaFetcher } from '../replicas/replica-fetcher.ts'
+import type { Peers } from '../peers/peers.ts'
+import { slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
+import type { NodeId } from '../../model/ids.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { broughtDirectory } from '../replicas/sealed-blocks.ts'
+import { Serial } from '../../base/serial.ts'
+
+/** The id under which other nodes fetch the files of these blocks. Other file transfers have random ids. */
+const broughtTransferId = 'brought'
+
+export type BroughtBlocksDependencies = Readonly<{
+  peers: Peers
+  membership: Membership
+  disk: Disk
+  clock: Clock
+  logger: Logger
+  dataDirectory: string
+  /** Lets other nodes fetch these files of `directory` under the id `transferId` (peer-responder.ts). */
+  give: (transferId: string, directory: string, files: readonly CopiedFile[]) => void
+}>
+
+/** Starts the distribution if this node has blocks from before it joined. Returns a function that stops it. */
+export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => void {
+  const { peers, membership, disk, clock, logger, dataDirectory, give } = deps
+  const directory = broughtDirectory(dataDirectory)
+  if (!disk.exists(directory)) return () => {}
+  const files = transferredFiles(disk, directory, `${directory}/blocks`)
+  const markerOf = (node: NodeId): string => `${directory}/told-${node}`
+  const notifying = new Set<NodeId>()
+  const notify = async (node: NodeId): Promise<void> => {
+    notifying.add(node)
+    try {
+      await peers.request(node, { kind: 'bring', from: membership.number, files }, transferDeadlineMs)
+      disk.write(markerOf(node), new Uint8Array(0))
+    } catch (thrown) {
+      logger.debug({ node, err: messageOf(thrown) }, 'A node has not fetched the blocks that this one had before it joined: retrying')
+    }
+    notifying.delete(node)
+  }
+  const poll = (): void => {
+    const nodes = allRead(membership.table, recordFormats.repairs) ? [] : membership.table.nodes
+    const missing = nodes.filter(({ number, state }) => state !== 'left' && !disk.exists(markerOf(number)))
+    for (const { number } of missing) if (!notifying.has(number) && membership.isAlive(number)) void notify(number)
+    if (missing.length > 0) return
+    stop()
+    disk.remove(directory)
+    logger.info({}, 'The hive has the samples that this node has brought along')
+  }
+  const stop = every(clock, slowRetryMs, poll)
+  give(broughtTransferId, directory, files)
+  poll()
+  return stop
+}
+
+/** Returns the handler of those requests. It runs one at a time, because a node repeats a request that has timed out. */
+export function broughtBlocksReceiver(
+  fetcher: ReplicaFetcher,
+  { disk, dataDirectory }: Pick<BroughtBlocksDependencies, 'disk' | 'dataDirectory'>,
+): (files: readonly CopiedFile[], from: NodeId) => Promise<void> {
+  const serial = new Serial()
+  return (offered, from) =>
+    serial.run(async () => {
+      const directory = `${dataDirectory}/promhive/incoming/${broughtTransferId}-${from}`
+      const files = offered.filter(({ name }) => !disk.exists(`${dataDirectory}/${name.split('/')[1]}`))
+      await fetcher.fetchGiven(from, { copy: broughtTransferId, files }, directory)
+      fetcher.placeBlocks(directory)
+      disk.remove(directory)
+    })
+}

@@ -1,0 +1,62 @@
+// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data. The caller runs it
+// on this node.
+import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { longDeadlineMs } from '../../../actors/membership/timers.ts'
+import type { Peers } from './peers.ts'
+
+/**
+ * Returns the responses by node name, and throws if a node fails. Unresponsive nodes are skipped. But `cleanTombstones` must erase deleted
+ * samples from every disk, so it fails while a node is down. A snapshot or backup fails unless the live nodes, this one included, have all
+ * shards between them. A backup also does without nodes that fail, such as one with a full disk: their response is the error.
+ * So it is for a verification, which also names the nodes that are down in this way.
+ * @param only the name of a single node to ask, even if it is unresponsive. Used to read the files of a backup from the node that has them.
+ * @param own this node's work on the same order.
+ */
+export async function orderOthers(
+  order: AdminOrder,
+  only: string | undefined,
+  membership: Pick<Membership, 'table' | 'number' | 'isAlive'>,
+  peers: Pick<Peers, 'request'>,
+  own: Promise<unknown> = Promise.resolve(),
+): Promise<Map<string, unknown>> {
+  const before = membership.table
+  const recipients = before.nodes.filter(
+    ({ number, name, state }) =>
+      state !== 'left' &&
+      (only === undefined ? ['cleanTombstones', 'verify'].includes(order.kind) || membership.isAlive(number) : name === only),
+  )
+  const failures = new Map<number, string>()
+  const demandAllShards = (): void => {
+    if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
+    // One node must have the shard both before and after the command. Nodes take their snapshots at different times, so a shard that moves
+    // may reach its new node after that node's snapshot, and leave the old node before the old node's.
+    const isKept = (node: number, shard: number): boolean =>
+      !failures.has(node) && recipients.some(({ number }) => number === node) && membership.table.rows[shard]!.ready.includes(node)
+    // If a split has created the shard meanwhile, its series were in the replicas of the shard that it came from.
+    const readyBefore = (shard: number): readonly number[] => before.rows[shardOfHash(shard, before.rows.length)]!.ready
+    const shard = membership.table.rows.findIndex((_, i) => !readyBefore(i).some((node) => isKept(node, i)))
+    if (shard < 0) return
+    const why =
+      readyBefore(shard)
+        .flatMap((node) => failures.get(node) ?? [])
+        .join('; ') || `no living node has shard ${shard}, or it has just moved`
+    throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: ${why}`, { shard })
+  }
+  const outcomeOf = (node: number, work: Promise<unknown>): Promise<unknown> =>
+    work.catch((thrown: unknown) => {
+      if (order.kind !== 'startBackup' && order.kind !== 'verify') throw thrown
+      failures.set(node, messageOf(thrown))
+      return thrown
+    })
+  demandAllShards()
+  const others = recipients.filter(({ number }) => number !== membership.number)
+  const responses = await Promise.all(
+    others.map(async ({ number, name }) => [name, await outcomeOf(number, peers.request(number, order, longDeadlineMs))] as const),
+  )
+  await outcomeOf(membership.number, own)
+  demandAllShards()
+  return new Map(responses)
+}

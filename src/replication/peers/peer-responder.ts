@@ -1,0 +1,266 @@
+// Handles HTTP requests from other nodes (protocols/bus/peer-message.ts). Most are passed on to other parts of the node, but file transfers
+// are served here. A transfer is a directory under ‹data›/promhive/outgoing with hard links to a replica's files, or with a block to
+// upload. The other node gets its id and list of files, reads the files in pieces, and then releases the transfer, which removes the
+// directory.
+import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { every, type Clock } from '../../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import type { Random } from '../../ports/random.ts'
+import type {
+  AdminOrder,
+  CopiedFile,
+  ExtractResponse,
+  FileTransfer,
+  PeerRequest,
+  PushgatewayRequest,
+  ShardTransfer,
+  WindowRequest,
+} from '../../../protocols/bus/peer-message.ts'
+import { randomHex } from '../../../actors/membership/joining.ts'
+import type { Base } from '../../storage/shared/announced.ts'
+import { operations, type Operation } from '../../storage/shared/operations.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { addHints } from '../spooling/hint-sender.ts'
+import { transferredFiles } from '../replicas/replica-fetcher.ts'
+import type { OwnReplicas } from '../reading/hive-holders.ts'
+import type { ShardReplicas } from '../replicas/shard-replicas.ts'
+import { copiedBytes } from '../../base/query-memory/estimate.ts'
+import { priorities } from '../../base/query-memory/pool.ts'
+import { abandonedMs } from '../../../actors/membership/timers.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+import { repairOperations } from '../../storage/shared/repair-operations.ts'
+import type { ExtractRequest, ImportState, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { totalOf } from '../../../protocols/bus/cluster-table.ts'
+
+export type PeerResponderDependencies = Readonly<{
+  workers: StorageWorkers
+  replicas: Pick<ShardReplicas, 'isInUse'>
+  own: OwnReplicas
+  membership: Membership
+  /** Takes note of another node's foreign blocks, and returns this node's state. */
+  exchangeImports: (from: number, state: ImportState) => Promise<ImportState>
+  disk: Disk
+  clock: Clock
+  random: Random
+  dataDirectory: string
+  /** Runs a hive-wide admin command on this node. */
+  obey: (order: AdminOrder) => Promise<unknown>
+  pushgateway: (request: PushgatewayRequest) => Promise<unknown>
+  /** For remote write on another node: this node's newest base (the announcements up to an offset) below `before`; null if it has none. */
+  baseOf: (shard: ShardId, before: Offset) => Base | null
+  /** For remote write on another node: the encoded positions up to which a shard was sent; null if they are unknown here. */
+  sentOf: (shard: ShardId) => Uint8Array | null
+  /** Number of spooled records that NATS has yet to accept. */
+  recordsSpooled: () => number
+  /** Fetches blocks that another node had before it joined the hive. */
+  bring: (files: readonly CopiedFile[], from: number) => Promise<void>
+}>
+
+/** An open transfer. `names`: the files that may be read. `usedMs`: when it was created or last read; Infinity if it never expires. */
+type Given = { readonly directory: string; readonly names: ReadonlySet<string>; usedMs: number }
+
+/** Operations that other nodes may request. */
+const askable = new Map<string, Operation<unknown, unknown>>(
+  [
+    operations.runLeaves, operations.labelNames, operations.labelValues, operations.series, operations.latest, operations.lastFloats,
+    operations.samples, operations.chunks, operations.exemplars, operations.status, operations.cardinality, operations.blocks, operations.lacking, operations.cleanTombstones,
+    operations.scopedCardinality, operations.queriedMetrics, repairOperations.summary, repairOperations.countSamples,
+  ].map((operation) => [operation.name, operation as Operation<unknown, unknown>]),
+) // prettier-ignore
+/** How long an operation waits for memory before it fails. The requesting node then frees the query's memory and restarts it (peers.ts). */
+const memoryWaitMs = 15_000
+/** The memory of a response above this size stays reserved until it is sent. Smaller responses leave the process at once. */
+const heldBytesMin = 1 << 20
+
+export class PeerResponder {
+  readonly #deps: PeerResponderDependencies
+  readonly #given = new Map<string, Given>()
+  readonly #startMs: number
+  readonly stop: () => void
+
+  constructor(deps: PeerResponderDependencies) {
+    this.#deps = deps
+    this.#startMs = deps.clock.monotonicMs()
+    deps.disk.remove(this.#root)
+    // Remove abandoned transfers, because their hard links would keep deleted blocks on the disk.
+    this.stop = every(deps.clock, abandonedMs, () => {
+      for (const [transferId, { usedMs }] of this.#given) if (deps.clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
+    })
+  }
+
+  /** Offers existing files as a transfer with the given id. Unlike other transfers, it never expires: the caller removes the directory. */
+  give(transferId: string, directory: string, files: readonly CopiedFile[]): void {
+    this.#given.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: Infinity })
+  }
+
+  get #root(): string {
+    return `${this.#deps.dataDirectory}/promhive/outgoing`
+  }
+
+  /** @param gone fires when the response has been sent, or the requesting node has disconnected. */
+  async respond(request: PeerRequest, gone: Cancellation): Promise<unknown> {
+    switch (request.kind) {
+      case 'ask':
+        return this.#runOperation(request, gone)
+      case 'early':
+        return addHints(this.#deps.workers, request)
+      case 'cleanTombstones':
+      case 'verify':
+      case 'snapshot':
+      case 'startBackup':
+      case 'readBackup':
+      case 'endBackup':
+        return this.#deps.obey(request)
+      case 'pushgateway':
+        return this.#deps.pushgateway(request)
+      case 'copy':
+        return this.#transferShard(request.shard, request.withManifest === true)
+      case 'extract':
+        return this.extract(request)
+      case 'imports':
+        return this.#deps.exchangeImports(request.from, request.state)
+      case 'scrub':
+        return this.#deps.workers.requestOwner(request.shard, repairOperations.scrub, { shard: request.shard })
+      case 'window':
+        return this.window(request)
+      case 'read':
+        return this.#read(request)
+      case 'release':
+        this.#release(request.copy)
+        return null
+      case 'bring':
+        await this.#deps.bring(request.files, request.from)
+        return null
+      case 'base':
+        return this.#deps.baseOf(request.shard, request.before)
+      case 'sent':
+        return this.#deps.sentOf(request.shard)
+      case 'ping':
+        return this.#deps.clock.monotonicMs() - this.#startMs
+      case 'look':
+        return this.#deps.own.view(request.shards, request.revision)
+    }
+  }
+
+  /** Runs an operation within this node's query memory. `signal` must also fire once the response is sent, to release that memory. */
+  #runOperation(request: Extract<PeerRequest, { kind: 'ask' }>, signal: Cancellation): Promise<unknown> {
+    const { own, workers, clock } = this.#deps
+    const operation = askable.get(request.operation)
+    if (operation === undefined) throw new PromhiveError('BAD_REQUEST', `no node answers ${request.operation}`)
+    const { isOfRule, arrivedMs } = request.query ?? { isOfRule: false, arrivedMs: clock.nowMs() }
+    const priority = isOfRule ? priorities.rule : priorities.client
+    const demand = {
+      priority,
+      arrivedElsewhereMs: arrivedMs,
+      signal,
+      timeoutMs: memoryWaitMs,
+      advice: 'select fewer series, use a larger step or a shorter range',
+    }
+    return workers.queryMemory.run(demand, async (reservation) => {
+      const responses = await reservation.handOver(() => own.request(operation, request.question, request, reservation))
+      // Reserve three times the size: for the responses, for their encoded message, and for the buffers that the encoder outgrows.
+      const bytes = copiedBytes(responses)
+      reservation.reserve(3 * bytes)
+      if (bytes > heldBytesMin && !signal.aborted) signal.addEventListener('abort', reservation.keepForResponse().release, { once: true })
+      return responses
+    })
+  }
+
+  async #transferShard(shard: ShardId, withManifest: boolean): Promise<ShardTransfer> {
+    const { workers, replicas } = this.#deps
+    if (!replicas.isInUse(shard)) throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
+    const until = workers.receivedTo(shard)
+    return {
+      ...(await this.#newTransfer((directory) => workers.requestOwner(shard, operations.linkShard, { shard, directory, withManifest }))),
+      until,
+    }
+  }
+
+  /**
+   * Writes the samples of some shards in a time window as blocks, and offers these as a transfer to the node that uploads to the bucket.
+   * Fails while this node has spooled records, because the window might lack their samples.
+   */
+  window({ shards, total, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
+    const { own, disk, recordsSpooled } = this.#deps
+    if (recordsSpooled() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
+    // Without a directory, because the disk may be full
+    if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
+    return this.#newTransfer(async (directory) => {
+      const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isPatient: false }
+      await own.request(operations.writeWindow, { directory, startMs, endMs }, about)
+      return transferredFiles(disk, directory)
+    })
+  }
+
+  /** Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks them. */
+  async extract({ shard, total, offset, span, key }: ExtractRequest): Promise<ExtractResponse> {
+    const { own, workers, disk, membership } = this.#deps
+    const caughtUp = { isLookedUp: true, isPatient: false }
+    let lacking: readonly TimeSpan[] = []
+    const transfer = await this.#newTransfer(async (directory) => {
+      const extraction = { shard, modulus: modulusOf(shard, total), span, directory }
+      if (key === undefined) {
+        const responses = await own.request(repairOperations.extract, extraction, {
+          shards: [shard],
+          total,
+          offsets: [offset],
+          ...caughtUp,
+        })
+        lacking = responses.find((one) => one !== null) ?? [span]
+      } else {
+        // A foreign block gets its deletions from the log of any replica on this node.
+        const { table, number } = membership
+        const shards = [...table.rows.keys()].filter((one) => table.rows[one]!.ready.includes(number)).slice(0, 1)
+        await own.request(operations.lacking, null, { shards, total: totalOf(table), offsets: [0], ...caughtUp })
+        lacking = await workers.request(foreignBlocksWorker, repairOperations.extractForeign, { ...extraction, key })
+      }
+      return transferredFiles(disk, directory)
+    })
+    return { ...transfer, lacking }
+  }
+
+  /** Ends a transfer by moving its files to `directory`. This replaces the download when this node has requested the transfer itself. */
+  take(transferId: string, directory: string): void {
+    this.#deps.disk.rename(this.#given.get(transferId)!.directory, directory)
+    this.#given.delete(transferId)
+  }
+
+  async #newTransfer(write: (directory: string) => Promise<readonly CopiedFile[]>): Promise<FileTransfer> {
+    const { disk, random, clock } = this.#deps
+    const transferId = randomHex(random, 8)
+    const directory = `${this.#root}/${transferId}`
+    makeDurableDirectory(disk, directory)
+    const files = await write(directory).catch((thrown: unknown) => {
+      disk.remove(directory)
+      throw thrown
+    })
+    this.#given.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: clock.monotonicMs() })
+    return { copy: transferId, files }
+  }
+
+  #read({ copy: transferId, name, position, bytesMax }: Extract<PeerRequest, { kind: 'read' }>): Uint8Array {
+    const { disk, clock } = this.#deps
+    const given = this.#given.get(transferId)
+    if (given === undefined || !given.names.has(name))
+      throw new PromhiveError('NOT_FOUND', `the transfer has no file ${name}`, { copy: transferId })
+    given.usedMs = Math.max(given.usedMs, clock.monotonicMs())
+    const file = disk.open(`${given.directory}/${name}`, 'read')
+    try {
+      const bytes = new Uint8Array(Math.min(bytesMax, file.size() - position))
+      return bytes.subarray(0, file.read(bytes, position))
+    } finally {
+      file.close()
+    }
+  }
+
+  #release(transferId: string): void {
+    const given = this.#given.get(transferId)
+    if (given === undefined) return
+    this.#given.delete(transferId)
+    this.#deps.disk.remove(given.directory)
+  }
+}

@@ -1,0 +1,149 @@
+// Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed peer too late. It is
+// therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or when a ping shows that the peer has restarted.
+import { Cancel, type Cancellation } from '../../base/cancel.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Http, HttpResponse, HttpClient } from '../../ports/http.ts'
+import { nodeOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
+import {
+  decodeFailure,
+  decodePeerMessage,
+  encodePeerMessage,
+  peerPath,
+  peerSecretHeader,
+  type PeerRequest,
+} from '../../../protocols/bus/peer-message.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { priorities } from '../../base/query-memory/pool.ts'
+import { reservationOf } from '../../base/query-memory/reservation.ts'
+import { ReservedBody } from '../../ports/reserved-body.ts'
+import type { NodeId } from '../../model/ids.ts'
+import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import { currentResponse } from '../older-releases/peer-responses.ts'
+
+/** Protects the requesting node's memory from huge query results. */
+const responseBytesMax = 1 << 30
+/** The interval and timeout of pings while a request is pending. */
+const patienceMs = 2_000
+
+export class Peers {
+  readonly #membership: Membership
+  readonly #http: Http
+  readonly #clock: Clock
+  /** One client for each certificate of another node. The table lists these certificates, so nodes need no certificate authority. */
+  readonly #clients = new Map<string | undefined, HttpClient>()
+
+  constructor(http: Http, membership: Membership, clock: Clock) {
+    this.#http = http
+    this.#clock = clock
+    this.#membership = membership
+  }
+
+  #client({ certificate }: ClusterNode): HttpClient {
+    let client = this.#clients.get(certificate)
+    if (client === undefined) {
+      const files = { ca: '', caFile: '', cert: '', certFile: '', key: '', keyFile: '' }
+      const checked =
+        certificate === undefined ? { insecureSkipVerify: true } : { insecureSkipVerify: false, knownCertificate: certificate }
+      const tls = { ...files, serverName: '', minVersion: '', maxVersion: '', ...checked } as const
+      this.#clients.set(certificate, (client = this.#http.client({ followRedirects: false, enableHttp2: false, tls })))
+    }
+    return client
+  }
+
+  /** Throws the other node's error, or UNAVAILABLE if that node is unreachable or stops responding. */
+  async request(node: NodeId, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<unknown> {
+    const membership = this.#membership
+    const { table } = membership
+    const peer = nodeOf(table, node)
+    if (peer === undefined) throw new PromhiveError('UNAVAILABLE', `cannot send a request to node ${node}: the hive does not know it`)
+    const stop = new Cancel()
+    const cancel = (): void => stop.cancel()
+    signal?.addEventListener('abort', cancel, { once: true })
+    const wasAlive = membership.isAlive(node)
+    const unwatch = membership.onChange(() => {
+      if (wasAlive && !membership.isAlive(node)) cancel()
+    })
+    const unwait = this.#whileReached(peer, cancel)
+    const reservation = reservationOf(signal)
+    const into = reservation === null ? undefined : new ReservedBody(reservation, expansionOf(request))
+    const rank = reservation?.rank
+    const query = rank && { isOfRule: rank.priority === priorities.rule, arrivedMs: rank.arrivedMs }
+    const sent = request.kind === 'ask' && query !== undefined ? { ...request, query } : request
+    let response: HttpResponse
+    try {
+      response = await this.#send(peer, sent, timeoutMs, stop, into)
+    } catch (thrown) {
+      if (signal?.aborted === true) throw thrown
+      throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${peer.name}: ${messageOf(thrown)}`, { node })
+    } finally {
+      signal?.removeEventListener('abort', cancel)
+      unwatch()
+      unwait()
+    }
+    into?.checkComplete()
+    if (response.status === 200) return currentResponse(node, request, decodePeerMessage(response.body))
+    if (response.status === 500) {
+      const failure = decodeFailure(response.body)
+      // The peer had no memory for its part of the query. Free the query's memory on this node and restart the query, because two queries
+      // could deadlock if each held memory on one node while it waited for memory on the other.
+      if (failure.detail['isWaitingForMemory'] === true) reservation?.restart()
+      throw failure
+    }
+    throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${peer.name}: it responds with ${response.status}`, { node })
+  }
+
+  #send(peer: ClusterNode, request: PeerRequest, timeoutMs: number, signal?: Cancellation, into?: ReservedBody): Promise<HttpResponse> {
+    return this.#client(peer).request({
+      method: 'POST',
+      url: peer.address + peerPath,
+      headers: { [peerSecretHeader]: this.#membership.table.secret, 'content-type': 'application/octet-stream' },
+      body: encodePeerMessage(request),
+      timeoutMs,
+      bodyBytesMax: responseBytesMax,
+      compression: false,
+      ...(signal !== undefined && { signal }),
+      ...(into !== undefined && { into }),
+    })
+  }
+
+  /** Pings a node while a request is pending, and calls `lost` if a ping fails or the node has restarted. Returns a stop function. */
+  #whileReached(peer: ClusterNode, lost: () => void): () => void {
+    let timer = this.#clock.after(patienceMs, () => void request())
+    let isOver = false
+    const startMs = this.#clock.monotonicMs()
+    const request = async (): Promise<void> => {
+      try {
+        const waitedMs = this.#clock.monotonicMs() - startMs
+        const { status, body } = await this.#send(peer, { kind: 'ping' }, patienceMs)
+        // A ping returns the peer's uptime. An uptime below the age of the pending request means a restart.
+        const answeringMs = status === 200 ? (decodePeerMessage(body) as number) : 0
+        if (isOver) return
+        if (answeringMs < waitedMs) lost()
+        else timer = this.#clock.after(patienceMs, () => void request())
+      } catch {
+        if (!isOver) lost()
+      }
+    }
+    return () => {
+      isOver = true
+      timer.cancel()
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(Array.from(this.#clients.values(), (client) => client.close()))
+  }
+}
+
+/**
+ * The bytes of query memory to reserve for each byte of the response to a request. They cover the body, the buffers that it outgrows while
+ * it is received, and the decoded value. That value is much larger if it has an object for each series instead of columns.
+ */
+function expansionOf(request: PeerRequest): number {
+  if (request.kind !== 'ask') return 3
+  const { latest, samples, chunks, runLeaves } = operations
+  const isRaw = request.operation === runLeaves.name && (request.question as LeavesRequest).leaves.some(({ work }) => work.kind === 'raw')
+  return isRaw || [latest, samples, chunks].some(({ name }) => name === request.operation) ? 8 : 3
+}

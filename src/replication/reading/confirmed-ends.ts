@@ -1,0 +1,50 @@
+// Tracks up to what time each local replica is known to be complete, so that queries can report from when on samples may be missing. NATS
+// confirms that a log ended at some offset at some time; once the replica has received that offset, it is complete up to that time. Each
+// shard is tracked separately, because NATS may respond for one log and not for another.
+import type { Offset, ShardId } from '../../model/ids.ts'
+
+/**
+ * The state of one replica: it has the records up to the offset `received`, and is complete up to the monotonic time `completeMs`. `end`
+ * and `atMs` are the oldest confirmation whose offset it has not reached yet; `end` is Infinity if there is none.
+ */
+type Progress = { received: number; completeMs: number; end: Offset; atMs: number }
+
+export class ConfirmedEnds {
+  readonly #shards: Progress[] = []
+  /** By shard: the first end that NATS has confirmed to this process. */
+  readonly #firsts: number[] = []
+
+  #of(shard: ShardId): Progress {
+    return (this.#shards[shard] ??= { received: 0, completeMs: -Infinity, end: Infinity, atMs: -Infinity })
+  }
+
+  /** Notes that the log had no record after `end` at the monotonic time `atMs`. */
+  confirm(shard: ShardId, end: Offset, atMs: number): void {
+    this.#firsts[shard] ??= end
+    const progress = this.#of(shard)
+    if (end <= progress.received) progress.completeMs = Math.max(progress.completeMs, atMs)
+    else if (progress.end === Infinity) Object.assign(progress, { end, atMs })
+  }
+
+  /** Notes that the replica has received all records up to `offset`. */
+  receive(shard: ShardId, offset: Offset): void {
+    const progress = this.#of(shard)
+    progress.received = offset
+    if (offset < progress.end) return
+    progress.completeMs = Math.max(progress.completeMs, progress.atMs)
+    progress.end = Infinity
+  }
+
+  /** The replica has all records that were written before this monotonic time. It is -Infinity until a confirmed end is reached. */
+  completeMs(shard: ShardId): number {
+    return this.#of(shard).completeMs
+  }
+
+  /**
+   * The first end of the log that NATS has confirmed since this process started; undefined until then. No record that an earlier run of
+   * this node wrote to the log or acknowledged has a higher offset.
+   */
+  firstEnd(shard: ShardId): number | undefined {
+    return this.#firsts[shard]
+  }
+}

@@ -1,0 +1,571 @@
+// Routes a query to one replica of each shard and collects the responses; replica-responder.ts is the other side. The shard leader
+// applies each record before the writer gets its ack, and therefore has all acknowledged samples. Any other replica, and a new leader, must
+// first catch up: to the query's read index, or else to the end of the log, which it fetches from NATS. replica-choice.ts decides when a
+// follower is worth that wait. If a node fails or has a loss, the next in-sync replica is tried.
+//
+// If all in-sync replicas of a shard fail, this node polls the others over HTTP for their views: what each knows about the table and the
+// ends of the logs. It then makes a last attempt, in which nodes that are partitioned from NATS may respond too, if they have every record
+// that any node knows of. If that fails as well, it reads a partial replica. Unreadable shards and possibly missing samples are reported to
+// the caller as gaps (src/storage/shared/gaps.ts).
+import { appendAll } from '../../base/append-all.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
+import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
+import { decodeTable, totalOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
+import type { PeerView, ReadOptions, SpooledId } from '../../../protocols/bus/peer-message.ts'
+import type { Gaps } from '../../storage/shared/gaps.ts'
+import { operations, type Operation, type SeriesHolders } from '../../storage/shared/operations.ts'
+import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
+import type { Peers } from '../peers/peers.ts'
+import { absentPeerMs, longDeadlineMs, partitionedMs, settledMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import { QueryLosses } from '../repair/query-losses.ts'
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { ReadIndex, ShardProgress } from '../../storage/shared/isolation.ts'
+import { priorities } from '../../base/query-memory/pool.ts'
+import { reservationOf } from '../../base/query-memory/reservation.ts'
+import { ReplicaChoice } from './replica-choice.ts'
+import { assert } from '../../base/assert.ts'
+
+/** This node's own replicas, and its knowledge of the logs. */
+export interface OwnReplicas {
+  /** Runs a storage operation on the local replicas of `about.shards`. Throws UNAVAILABLE if one of them cannot respond. */
+  request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]>
+  /** Offset of the last record this node has written to a shard. */
+  written(shard: ShardId): Offset
+  progress(): ShardProgress | null
+  /** How long JetStream has not responded or has accepted no records. */
+  readonly quietMs: number
+  /** Requests the end of a log to check whether NATS responds. Never rejects. */
+  probe(): Promise<void>
+  /** Returns the shards whose local replica has not received one of these spooled records. */
+  lacks(spooled: readonly SpooledId[]): Promise<number[]>
+  /** This node's view of some shards, with its table if that is newer than `revision`. */
+  view(shards: readonly ShardId[], revision: number): Promise<PeerView>
+}
+
+/** The delay before the poll for the last attempt. Most broken connections are restored within it. */
+const againMs = 250
+/** The timeout for polling a node that was recently unreachable. It must exceed `replyMs`, the time that the node may wait for NATS. */
+const pollUnresponsiveMs = 1_300
+/** How long a query waits for the check whether NATS responds. */
+const probeMs = 500
+/** How often the nodes of an unavailable shard are pinged, and how often an unreachable node is polled again. */
+const pingEveryMs = 5_000
+/** How long a query waits for those pings. It is short, because a request to a dead host takes seconds to fail. */
+const pingWaitMs = 250
+
+/** The shards to request from one node. `isOptional`: for some of them, it was preferred to a leader that could have responded. */
+type Share = {
+  readonly node: NodeId
+  readonly shards: ShardId[]
+  isLookedUp: boolean
+  isOptional?: boolean
+  accepted?: Loss[]
+  index?: ReadIndex | undefined
+}
+/** The merged views of all nodes that responded to a poll. */
+type View = Readonly<{
+  /** By shard: the highest offset that a query may already have seen. */
+  ends: ReadonlyMap<number, number>
+  /** Nodes that are partitioned from the NATS servers. */
+  partitioned: ReadonlySet<number>
+  /** Shards for which NATS has confirmed the end of the log. */
+  sure: ReadonlySet<number>
+  /** Shards whose log NATS has lost. Another replica may have more records, even one that the table no longer lists. */
+  lost: ReadonlySet<number>
+  /**
+   * Shards whose last records may be known to no node. Their writer and the node that acked them may both have crashed, and have not
+   * reached NATS since to learn where the log ends.
+   */
+  forgotten: ReadonlySet<number>
+  /** By shard and node: wall time until which the replica had received all records. */
+  completeMs: ReadonlyMap<number, ReadonlyMap<number, number>>
+  /**
+   * Shards that may have records of which no responding node knows: a member did not respond, or an in-sync replica was removed from the
+   * table and none of the others is known to be complete up to that time.
+   */
+  outdated: ReadonlySet<number>
+  /** By node: the shards whose replica lacks records that writers have spooled. */
+  lacksSpooled: ReadonlyMap<number, readonly number[]>
+}>
+
+/** The hive's `SeriesHolders`: lets a query read the series of all nodes in the same way as those of the local storage workers. */
+export class HiveHolders implements SeriesHolders {
+  readonly #membership: Membership
+  readonly #own: OwnReplicas
+  readonly #peers: Peers
+  readonly #clock: Clock
+  /** By shard: its leader, and when that node became the leader. */
+  readonly #leaders: { node: NodeId; sinceMs: number }[] = []
+  /**
+   * By shard: the in-sync replicas, and the wall time when one was last removed. The removed one may have had records that the rest lack.
+   */
+  readonly #replicas: Readonly<{ ready: readonly NodeId[]; droppedMs: number }>[] = []
+  /** By node: until when queries avoid it, because a request could not reach it. */
+  readonly #unresponsiveUntilMs = new Map<number, number>()
+  /** By node: when a poll for its view last failed. */
+  readonly #polledMs = new Map<number, number>()
+  /**
+   * Unavailable shards: all their in-sync replicas failed a query's last attempt. Later queries that accept gaps do not try these replicas
+   * until one of their nodes sends heartbeats or responds to a ping.
+   */
+  readonly #lost = new Set<number>()
+  readonly #choice: ReplicaChoice
+  /** Only leaders are read for a while after a follower has failed, because it fails every time while NATS does not respond. */
+  #leadersOnlyUntilMs = -Infinity
+  #pingedMs = -Infinity
+  #probedMs = -Infinity
+  #probing: Promise<void> = Promise.resolve()
+
+  constructor(deps: Readonly<{ membership: Membership; own: OwnReplicas; peers: Peers; clock: Clock }>) {
+    this.#membership = deps.membership
+    this.#own = deps.own
+    this.#peers = deps.peers
+    this.#clock = deps.clock
+    this.#choice = new ReplicaChoice(deps.membership, deps.clock)
+    this.#membership.table.rows.forEach(({ ready }, shard) => {
+      this.#leaders[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
+      this.#replicas[shard] = { ready, droppedMs: -Infinity }
+    })
+    // A leader is trusted to have all records only after it has led for `settledMs`. Follow every change of the membership, so that this
+    // time starts again for a leader that was briefly down, even if no query ran during its absence.
+    this.#membership.onChange(() => {
+      for (const shard of this.#membership.table.rows.keys()) {
+        this.#leaderOf(shard)
+        this.#replicasOf(shard)
+        if (!this.#isLost(shard)) this.#lost.delete(shard)
+      }
+    })
+  }
+
+  progress(): ShardProgress | null {
+    return this.#own.progress()
+  }
+
+  /**
+   * Runs a storage operation on one replica of each shard. Without `gaps`, a shard that cannot be read throws UNAVAILABLE. With `gaps`, it
+   * is noted there, and the call throws only if nothing can be read or this process is fenced.
+   */
+  async requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps, index?: ReadIndex): Promise<A[]> {
+    const responses: A[] = []
+    /** Shards for which no in-sync replica responds. */
+    const lost: number[] = []
+    let why: PromhiveError | null = null
+    const failures = new Map<number, string>()
+    const losses = new QueryLosses(gaps)
+    const hasFailed = (shard: ShardId): boolean => this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
+    /** Shards that have yet to be read. */
+    let open = this.#membership.table.rows.map((_, shard) => shard)
+    let total = open.length
+    /** Adds the children of unread shards that have split. A shard that was read before its split has already returned their series. */
+    const followSplits = (): boolean => {
+      const { length } = this.#membership.table.rows
+      if (total === length) return false
+      for (; total < length; total++) for (const shards of [open, lost]) if (shards.includes(parentOf(total))) shards.push(total)
+      if (gaps !== undefined) gaps.shards = total
+      return true
+    }
+    if (gaps !== undefined) {
+      gaps.shards = open.length
+      if (this.#lost.size > 0) await this.#pingLost()
+      appendAll(
+        lost,
+        open.filter((shard) => this.#isLost(shard)),
+      )
+      open = open.filter((shard) => !lost.includes(shard))
+    }
+    if (this.#own.quietMs > partitionedMs && !this.#membership.isPartitioned) await this.#probe()
+    let view: View | null = null
+    const read = new Set<ShardId>()
+    while (open.length > 0) {
+      // A replica that has split refuses requests that assume the old number of shards, so the earlier failures may no longer apply.
+      if (followSplits()) {
+        failures.clear()
+        view = null
+      }
+      if (gaps !== undefined) open = open.filter((shard) => !this.#isOwed(shard, gaps))
+      if (view === null && failures.size > 0 && open.some(hasFailed)) {
+        failures.clear()
+        if (!this.#membership.isPartitioned) await this.#clock.sleep(againMs)
+        view = await this.#poll(open)
+      } else if (this.#isSplitting && open.some(hasFailed)) await this.#poll(open)
+      if (total < this.#membership.table.rows.length) continue
+      const { shares, without } = this.#shares(open, failures, view, losses, index, signal)
+      if (without.length > 0) {
+        why = this.#unreadable(without[0]!, failures)
+        if (gaps === undefined) throw why
+        for (const shard of without) this.#lost.add(shard)
+        appendAll(lost, without)
+      }
+      open = []
+      const outcomes = await this.#timed(shares, (share) => this.#request(share, view, operation, request, signal))
+      outcomes.forEach((outcome, i) => {
+        const { node, shards, isOptional = false } = shares[i]!
+        if (outcome.status === 'fulfilled') {
+          // NATS may have lost a log during the request, so that a shard must now be skipped (see `#isOwed`). The response covers all
+          // shards of the request together, so discard it and request the other shards again.
+          const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
+          if (owed.length > 0) return appendAll(open, shards)
+          for (const shard of shards) {
+            assert(!read.has(shard), 'a query has read a shard twice, and would count its series twice')
+            read.add(shard)
+          }
+          for (const shard of gaps === undefined || view === null ? [] : shards) {
+            if (view!.lacksSpooled.get(node)?.includes(shard) === true) gaps!.lacksSpooled(shard)
+            if (view!.lost.has(shard)) gaps!.lacksLog(shard)
+            else if (view!.sure.has(shard)) continue
+            else if (view!.forgotten.has(shard)) gaps!.lacksNewest(shard)
+            else if (view!.outdated.has(shard)) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
+          }
+          return appendAll(responses, outcome.value)
+        }
+        const reason: unknown = outcome.reason
+        if (losses.note(node, reason)) return appendAll(open, shards)
+        // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
+        if (signal?.aborted === true || !(reason instanceof PromhiveError) || !['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code))
+          throw reason
+        if (isOptional) this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
+        // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing it. A node that was
+        // preferred to the leader and only refused is not excluded, because it may still answer for the shards that it leads.
+        if (!isOptional || 'node' in reason.detail) failures.set(node, reason.message)
+        if ('node' in reason.detail) this.#unresponsiveUntilMs.set(node, this.#clock.monotonicMs() + absentPeerMs)
+        appendAll(open, shards)
+      })
+    }
+    followSplits()
+    if (gaps !== undefined && lost.length > 0) appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
+    // A fenced process must not answer: a newer incarnation of its node may have samples that it lacks. No poll would reveal them, because
+    // both have the same node number.
+    if (this.#membership.fence !== null) throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
+    if (responses.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
+    return responses
+  }
+
+  /** Sends the requests of one attempt, and notes which nodes are slow. */
+  async #timed<A>(shares: readonly Share[], send: (share: Share) => Promise<A>): Promise<PromiseSettledResult<A>[]> {
+    const startMs = this.#clock.monotonicMs()
+    const parts: { node: NodeId; shards: number; ms: number }[] = []
+    const timed = async (share: Share): Promise<A> => {
+      const response = await send(share)
+      parts.push({ node: share.node, shards: share.shards.length, ms: this.#clock.monotonicMs() - startMs })
+      return response
+    }
+    return Promise.allSettled(shares.map(timed)).finally(() => this.#choice.note(parts))
+  }
+
+  /** Whether a split is pending, so that another node may already have a table with more shards. */
+  get #isSplitting(): boolean {
+    return nextToSplit(this.#membership.table) !== null
+  }
+
+  /**
+   * Sends NATS a request after a long time without a response, which may only mean that this node is idle. A response resets `quietMs`, so
+   * that leaders are trusted again. One probe serves all queries of the next few seconds.
+   */
+  #probe(): Promise<void> {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - this.#probedMs > partitionedMs) {
+      this.#probedMs = nowMs
+      this.#probing = Promise.race([this.#own.probe(), this.#clock.sleep(probeMs)])
+    }
+    return this.#probing
+  }
+
+  /**
+   * After a shard's log was lost and replaced, some nodes may owe it samples: they have them, but have yet to append them to the new log.
+   * Adds a gap if that affects the query's range. Returns whether the query must skip the shard, because it needs the whole range.
+   */
+  #isOwed(shard: ShardId, gaps: Gaps): boolean {
+    const untilMs = owedUntilMs(this.#membership, shard)
+    if (untilMs <= gaps.startMs) return false
+    if (gaps.needsWholeRange) gaps.lacksAll(shard)
+    else gaps.lacksBefore(shard, untilMs)
+    return gaps.needsWholeRange
+  }
+
+  /** Reads from partial replicas the shards whose in-sync replicas are all down, and records the gaps. */
+  async #requestPartial<Q, A>(
+    lost: readonly number[],
+    operation: Operation<Q, A>,
+    request: Q,
+    gaps: Gaps,
+    signal?: Cancellation,
+  ): Promise<A[]> {
+    const { table, number } = this.#membership
+    const partial = { total: totalOf(table) }
+    const byNode = new Map<number, number[]>()
+    for (const shard of lost) {
+      const node = table.rows[shard]!.partial?.find((one) => one === number || this.#membership.isAlive(one))
+      if (node === undefined) gaps.lacksAll(shard)
+      else byNode.set(node, [...(byNode.get(node) ?? []), shard])
+    }
+    const sendRequest = async ([node, shards]: [number, number[]]): Promise<A[]> => {
+      const lacking = async (): Promise<Map<number, number>> =>
+        new Map((await this.#request({ node, shards, isLookedUp: true }, null, operations.lacking, null, signal, partial)).flat())
+      try {
+        const before = gaps.needsWholeRange ? await lacking() : new Map<number, number>()
+        const used = shards.filter((shard) => (before.get(shard) ?? -Infinity) <= gaps.startMs)
+        const found =
+          used.length === 0 ? [] : await this.#request({ node, shards: used, isLookedUp: true }, null, operation, request, signal, partial)
+        const after = await lacking()
+        for (const shard of shards) {
+          if (!used.includes(shard)) gaps.lacksAll(shard)
+          else gaps.lacksBefore(shard, after.get(shard) ?? -Infinity)
+        }
+        return found
+      } catch (thrown) {
+        if (signal?.aborted === true || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
+        for (const shard of shards) gaps.lacksAll(shard)
+        return []
+      }
+    }
+    return (await Promise.all(Array.from(byNode, sendRequest))).flat()
+  }
+
+  /** Pings the nodes of unavailable shards. A node without heartbeats may still respond, for example if it uses other NATS servers now. */
+  async #pingLost(): Promise<void> {
+    const { rows } = this.#membership.table
+    for (const shard of this.#lost) if (!this.#isLost(shard)) this.#lost.delete(shard)
+    if (this.#lost.size === 0 || this.#clock.monotonicMs() - this.#pingedMs < pingEveryMs) return
+    this.#pingedMs = this.#clock.monotonicMs()
+    const ping = async (node: NodeId): Promise<void> => {
+      await this.#peers.request(node, { kind: 'ping' }, viewDeadlineMs)
+      for (const shard of this.#lost) if (rows[shard]!.ready.includes(node)) this.#lost.delete(shard)
+    }
+    const unresponsive = new Set([...this.#lost].flatMap((shard) => rows[shard]!.ready))
+    await Promise.race([Promise.allSettled(Array.from(unresponsive, ping)), this.#clock.sleep(pingWaitMs)])
+  }
+
+  /** Whether a shard is still unavailable (see `#lost`). Always false on a partitioned node, which cannot know who is alive. */
+  #isLost(shard: ShardId): boolean {
+    const { ready } = this.#membership.table.rows[shard]!
+    const { number, isPartitioned } = this.#membership
+    return !isPartitioned && this.#lost.has(shard) && !ready.some((node) => node === number || this.#membership.isAlive(node))
+  }
+
+  #request<Q, A>(
+    { node, shards, isLookedUp, accepted, index }: Share,
+    view: View | null,
+    operation: Operation<Q, A>,
+    request: Q,
+    signal?: Cancellation,
+    partial?: Readonly<{ total: number | undefined }>,
+  ): Promise<A[]> {
+    const offsets = shards.map((shard) => Math.max(this.#own.written(shard), view?.ends.get(shard) ?? 0, index?.offsets[shard] ?? 0))
+    const { total } = partial ?? { total: totalOf(this.#membership.table) }
+    const about = {
+      shards,
+      ...(total !== undefined && { total }),
+      offsets,
+      isLookedUp,
+      isIndexed: index !== undefined,
+      isPatient: view !== null,
+      isPartial: partial !== undefined,
+      ...(accepted !== undefined && { accepted }),
+    }
+    if (node === this.#membership.number) return this.#own.request(operation, request, about, signal)
+    return this.#peers.request(
+      node,
+      { kind: 'ask', operation: operation.name, question: request, ...about },
+      longDeadlineMs,
+      signal,
+    ) as Promise<A[]>
+  }
+
+  /** Polls all reachable nodes and merges their views, because this node may have missed table changes and new records. */
+  async #poll(shards: readonly ShardId[]): Promise<View> {
+    const { table, number } = this.#membership
+    const ends = new Map<number, number>()
+    const partitioned = new Set<number>()
+    const sure = new Set<number>()
+    const lost = new Set<number>()
+    const completeMs = new Map(shards.map((shard) => [shard, new Map<number, number>()]))
+    const reached = new Set<number>()
+    const spooled: SpooledId[] = []
+    const forgetful = shards.map((): number[] => [])
+    const sendRequest = async (node: NodeId): Promise<void> => {
+      const request = { kind: 'look', shards, revision: table.revision } as const
+      const own = node === number
+      const deadlineMs = this.#isReached(node) ? viewDeadlineMs : pollUnresponsiveMs
+      const known = await (own ? this.#own.view(shards, table.revision) : this.#peers.request(node, request, deadlineMs)).catch(
+        (thrown: unknown) => {
+          this.#polledMs.set(node, this.#clock.monotonicMs())
+          throw thrown
+        },
+      )
+      this.#unresponsiveUntilMs.delete(node)
+      reached.add(node)
+      const view = known as PeerView
+      if (view.isCutOff) partitioned.add(node)
+      appendAll(spooled, view.kept)
+      shards.forEach((shard, i) => {
+        ends.set(shard, Math.max(view.ends[i]!, ends.get(shard) ?? 0))
+        completeMs.get(shard)!.set(node, view.completeMs[i]!)
+        if (view.isSure[i] === true) sure.add(shard)
+        if (view.isLost[i] === true) lost.add(shard)
+        if (view.isForgotten[i] === true) forgetful[i]!.push(node)
+      })
+      if (view.table !== null) this.#membership.learn(decodeTable(view.table))
+    }
+    const isWorthIt = (node: NodeId): boolean =>
+      this.#isReached(node) || this.#clock.monotonicMs() - (this.#polledMs.get(node) ?? -Infinity) > pingEveryMs
+    const members = table.nodes.filter((one) => one.state !== 'left')
+    const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
+    // Nodes that fail are left out of the view.
+    await Promise.allSettled(nodes.map((one) => sendRequest(one.number)))
+    // Any member that did not respond may have written unknown records, even one that counts as down: it may have restarted on the other
+    // side of a partition.
+    const isUnreached = ({ number: node, state }: ClusterNode): boolean => state !== 'left' && !reached.has(node)
+    // The poll may have brought a newer table with more nodes.
+    const isAnyUnreached = table.nodes.some(isUnreached) || this.#membership.table.nodes.some(isUnreached)
+    const isOutdated = (shard: ShardId): boolean => {
+      const { ready, droppedMs } = this.#replicasOf(shard)
+      return isAnyUnreached || ready.every((node) => (completeMs.get(shard)!.get(node) ?? 0) < droppedMs)
+    }
+    const isForgotten = (shard: ShardId, i: number): boolean => {
+      const { ready } = table.rows[shard]!
+      return forgetful[i]!.length >= Math.min(2, ready.length) && forgetful[i]!.some((node) => ready.includes(node))
+    }
+    const lacksSpooled = await this.#lacksSpooled(reached, spooled)
+    return {
+      lacksSpooled,
+      ends,
+      partitioned,
+      sure,
+      lost,
+      forgotten: new Set(shards.filter(isForgotten)),
+      completeMs,
+      outdated: new Set(shards.filter(isOutdated)),
+    }
+  }
+
+  /**
+   * Returns, by node, the shards whose replica lacks the newest spooled record of some writer. Writers send such records as hinted records,
+   * but a node that has restarted or was unreachable gets them late.
+   */
+  async #lacksSpooled(reached: ReadonlySet<number>, spooled: readonly SpooledId[]): Promise<Map<number, readonly number[]>> {
+    const { table, number } = this.#membership
+    const request = async (node: NodeId): Promise<[number, readonly number[]]> => {
+      const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
+      const all = after.map(({ shard }) => shard)
+      if (after.length === 0 || !reached.has(node)) return [node, all]
+      const response =
+        node === number ? this.#own.lacks(after) : this.#peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
+      return [node, (await response.catch(() => all)) as number[]]
+    }
+    return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
+  }
+
+  /** Chooses a node for each shard. `without` lists the shards whose in-sync replicas have all failed. */
+  #shares(
+    shards: readonly ShardId[],
+    failures: ReadonlyMap<number, string>,
+    view: View | null,
+    losses: QueryLosses,
+    index: ReadIndex | undefined,
+    signal: Cancellation | undefined,
+  ): Readonly<{ shares: Share[]; without: number[] }> {
+    const membership = this.#membership
+    const shares = new Map<number, Share>()
+    const without: number[] = []
+    const hasChoice = view === null && failures.size === 0 && this.#mayReadFollowers
+    const isIndexed =
+      hasChoice &&
+      index?.revision === membership.table.revision &&
+      shards.every((shard) => this.#isLeader(shard, index.leaders[shard] ?? -1))
+    const defaults = new Map<ShardId, NodeId>()
+    const candidates = new Map<ShardId, readonly NodeId[]>()
+    for (const shard of shards) {
+      const { ready } = membership.table.rows[shard]!
+      const unfailed = losses.preferred(
+        shard,
+        ready.filter((node) => !failures.has(node)),
+      )
+      const inSync = unfailed.filter((node) => view?.lacksSpooled.get(node)?.includes(shard) !== true)
+      const left = inSync.length > 0 ? inSync : unfailed
+      const hearing = left.filter((one) => view?.partitioned.has(one) !== true)
+      const best = this.#best(hearing.length > 0 ? hearing : left)
+      if (best === undefined) {
+        without.push(shard)
+        continue
+      }
+      defaults.set(shard, best)
+      if (hasChoice) candidates.set(shard, left.filter((node) => membership.isAlive(node) && this.#isReached(node))) // prettier-ignore
+    }
+    const chosen = this.#choice.choose(candidates, isIndexed && reservationOf(signal)?.rank.priority === priorities.rule)
+    for (const [shard, best] of defaults) {
+      const node = chosen.get(shard) ?? best
+      const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
+      shares.set(node, share)
+      const accepted = losses.accept(shard, node)
+      if (accepted === null) continue
+      if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
+      share.shards.push(shard)
+      if (node !== best) share.isOptional = true
+      if (this.#isLeader(shard, node)) continue
+      if (isIndexed) share.index = index
+      else share.isLookedUp = true
+    }
+    return { shares: [...shares.values()], without }
+  }
+
+  #unreadable(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {
+    const why = this.#membership.table.rows[shard]!.ready.map((one) => failures.get(one)).join('; ')
+    return new PromhiveError('UNAVAILABLE', `cannot read shard ${shard}: no node that has it answers: ${why}`, { shard })
+  }
+
+  /** Picks the replica to query. A recently unreachable node comes last, because it may again take seconds to fail. */
+  #best(nodes: readonly NodeId[]): number | undefined {
+    const { isPartitioned, number } = this.#membership
+    const isReached = (node: NodeId): boolean => this.#isReached(node)
+    // A partitioned node misses other nodes' writes, so it prefers their replicas to its own.
+    if (isPartitioned) return nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
+    const alive = nodes.filter((node) => this.#membership.isAlive(node))
+    return alive.find(isReached) ?? alive[0] ?? nodes[0]
+  }
+
+  /** False while NATS may be down, because only a leader can respond without NATS. */
+  get #mayReadFollowers(): boolean {
+    return !this.#membership.isPartitioned && this.#own.quietMs <= partitionedMs && this.#clock.monotonicMs() >= this.#leadersOnlyUntilMs
+  }
+
+  /** False for `absentPeerMs` after a query failed to reach the node, unless it has responded to a poll since. */
+  #isReached(node: NodeId): boolean {
+    return this.#clock.monotonicMs() > (this.#unresponsiveUntilMs.get(node) ?? -Infinity)
+  }
+
+  #replicasOf(shard: ShardId): Readonly<{ ready: readonly NodeId[]; droppedMs: number }> {
+    const { ready } = this.#membership.table.rows[shard]!
+    const known = this.#replicas[shard] ?? { ready, droppedMs: -Infinity }
+    const droppedMs = known.ready.every((node) => ready.includes(node)) ? known.droppedMs : this.#clock.nowMs()
+    return (this.#replicas[shard] = { ready, droppedMs })
+  }
+
+  #leaderOf(shard: ShardId): Readonly<{ node: NodeId; sinceMs: number }> {
+    const known = this.#leaders[shard]
+    const node = leaderOf(this.#membership, shard)
+    return known?.node === node ? known : (this.#leaders[shard] = { node, sinceMs: this.#clock.monotonicMs() })
+  }
+
+  /**
+   * Whether the planner may soon replace `node` as the shard's leader, because replicas are moving. If the leader were partitioned just
+   * then, it would not learn of the change, and would answer without the records that its successor acks.
+   */
+  #mayMove(shard: ShardId, node: NodeId): boolean {
+    const { rows, nodes, copies: replicas } = this.#membership.table
+    const { ready, learning } = rows[shard]!
+    return learning.length > 0 || ready.length > replicas || nodes.find(({ number }) => number === node)?.state === 'draining'
+  }
+
+  /** Whether the node has certainly led the shard for `settledMs`, so that it need not fetch the end of the log before it responds. */
+  #isLeader(shard: ShardId, node: NodeId): boolean {
+    const leader = this.#leaderOf(shard)
+    if (this.#own.quietMs > partitionedMs || this.#mayMove(shard, node)) return false
+    // After a recent partition, this node cannot know whether another node was the leader meanwhile.
+    return node === leader.node && Math.min(this.#clock.monotonicMs() - leader.sinceMs, this.#membership.connectedForMs) > settledMs
+  }
+}

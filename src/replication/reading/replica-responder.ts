@@ -1,0 +1,224 @@
+// Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the replica has applied
+// every record that the query must see: up to the offset that the caller names and, if the replica may lack acked records, up to the end of
+// the log, which it fetches from NATS. If it cannot ensure that, it throws UNAVAILABLE, and the caller (hive-holders.ts) tries another
+// replica. When all have failed, the caller makes a last attempt (`isPatient`), which waits longer and is served even without NATS.
+//
+// The public methods are described at `OwnReplicas` in hive-holders.ts.
+import { encodeTable, firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
+import type { PeerView, ReadOptions, SpooledId } from '../../../protocols/bus/peer-message.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { SharedLog } from '../../../cluster/ports.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import type { Operation } from '../../storage/shared/operations.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { addHints } from '../spooling/hint-sender.ts'
+import type { OwnReplicas } from './hive-holders.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+import type { ShardReplicas } from '../replicas/shard-replicas.ts'
+import { busyPollMs, replyMs, settledMs } from '../../../actors/membership/timers.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+import { affecting, refuseLosses, spansOf } from '../../storage/shared/losses.ts'
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { ShardProgress } from '../../storage/shared/isolation.ts'
+
+export type ReplicaResponderDependencies = Readonly<{
+  replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf'>
+  workers: StorageWorkers
+  membership: Membership
+  hiveLog: HiveLog
+  log: SharedLog
+  clock: Clock
+  /** Whether the last run of this node ended without saving what it had received. */
+  hasCrashed: boolean
+}>
+
+/** How long a query waits for a replica to apply records or to finish a split. */
+const appliedWaitMs = 2_000
+/** The same wait in the caller's last attempt, unless this node is partitioned. */
+const patientWaitMs = 10_000
+/** If a replica lags the known end of its log by more records than this, a query waits for it to catch up, except in the last attempt. */
+const behindMax = 20
+const appliedPollMs = 5
+
+export class ReplicaResponder implements OwnReplicas {
+  readonly #deps: ReplicaResponderDependencies
+
+  constructor(deps: ReplicaResponderDependencies) {
+    this.#deps = deps
+  }
+
+  get quietMs(): number {
+    return this.#deps.hiveLog.unsureMs
+  }
+
+  probe(): Promise<void> {
+    return this.#deps.hiveLog.refresh(0).then(
+      () => {},
+      () => {},
+    )
+  }
+
+  lacks(spooled: readonly SpooledId[]): Promise<number[]> {
+    return addHints(this.#deps.workers, { kind: 'early', records: [], after: spooled })
+  }
+
+  written(shard: ShardId): Offset {
+    return this.#deps.hiveLog.written(shard)
+  }
+
+  progress(): ShardProgress | null {
+    const { membership, replicas, workers, hiveLog } = this.#deps
+    const { table, number, isPartitioned, fence } = membership
+    const shards = [...table.rows.keys()]
+    if (isPartitioned || fence !== null || shards.some((shard) => hiveLog.hasHints(shard) || replicas.isSplitting(shard))) return null
+    const isSteady = (shard: ShardId): boolean => replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
+    const led = shards.filter((shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLack(shard))
+    const offsets = shards.map((shard) => this.written(shard))
+    // A restarted worker may have yet to apply again what it has acknowledged, so the known end of the log counts too
+    for (const shard of led) offsets[shard] = Math.max(offsets[shard]!, workers.receivedTo(shard), hiveLog.end(shard))
+    return { revision: table.revision, offsets, led }
+  }
+
+  async request<Q, A>(
+    operation: Operation<Q, A>,
+    request: Q,
+    { shards, total, offsets, isLookedUp, isPatient, isIndexed = false, isPartial = false, accepted = [] }: ReadOptions,
+    signal?: Cancellation,
+  ): Promise<A[]> {
+    const { replicas, workers, membership, log } = this.#deps
+    const { isPartitioned } = membership
+    // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
+    if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
+    const isSplitting = (): boolean => shards.some((shard) => replicas.isSplitting(shard))
+    const isSwitching = (): boolean => shards.some((shard) => replicas.isSwitching(shard))
+    const waitMs = isPatient && !isPartitioned ? patientWaitMs : appliedWaitMs
+    if (isSplitting()) await this.#waitWhile(isSplitting, waitMs)
+    if (isPatient && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
+    const moves = shards.map((shard) => replicas.movesOf(shard))
+    const received = shards.map((shard) => workers.receivedTo(shard))
+    workers.sendDeferred(shards)
+    await Promise.all(
+      shards.map(async (shard, i) => {
+        const { ready, partial = [] } = membership.table.rows[shard] ?? { ready: [] as number[] }
+        const isNamed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
+        if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
+          throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, { shard })
+        // The log was lost, and this node has yet to find where the replica continues. Other nodes may already write to a new log.
+        if (!isPatient && !workers.isFollowing(shard))
+          throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
+        const end = log.end(shard)
+        const isBehind = !isPatient && end - received[i]! > behindMax
+        const needsEnd = isLookedUp || (!isPatient && !isIndexed && this.#mayLack(shard))
+        const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isPatient) : 0, isBehind ? end : 0)
+        await this.#untilApplied(shard, offset, waitMs)
+      }),
+    )
+    const isRefused = ({ shard, id }: Loss): boolean =>
+      shards.includes(shard) && !accepted.some((one) => one.shard === shard && one.id === id)
+    const demandAll = (losses: readonly Loss[]): void => refuseLosses(affecting(losses, spansOf(operation.name, request)).filter(isRefused))
+    demandAll(workers.losses.all)
+    const [responses, losses] = await workers.losses.during(() => workers.requestAbout(shards, operation, request, signal))
+    demandAll(losses)
+    // If a replica was dropped or replaced during the query, the result may be incomplete.
+    const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
+    if (moved !== undefined)
+      throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
+    // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with another modulus has other
+    // series, because of a split. The caller learns of the split from the table, and then asks for both parent and child.
+    const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
+    if (split !== undefined) {
+      await this.#waitWhile(isSplitting, waitMs)
+      throw new PromhiveError('UNAVAILABLE', `shard ${split} has split in the meantime`, { shard: split })
+    }
+    return responses
+  }
+
+  async #waitWhile(condition: () => boolean, waitMs: number): Promise<void> {
+    const { clock } = this.#deps
+    const endMs = clock.monotonicMs() + waitMs
+    while (condition() && clock.monotonicMs() < endMs) await clock.sleep(busyPollMs)
+  }
+
+  /**
+   * Reports the state of this node's replicas and logs of some shards, with its table if that is newer than `revision`. Nodes compare these
+   * views when NATS is down or has lost a log. If NATS does not confirm the end of a log, the highest offset known here is reported.
+   */
+  async view(shards: readonly ShardId[], revision: number): Promise<PeerView> {
+    const { membership, workers, hiveLog, log, clock, hasCrashed } = this.#deps
+    const { table, isPartitioned } = membership
+    const spooled = await hiveLog.newestSpooled(shards)
+    const ends = shards.map(async (shard) => {
+      const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
+      const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
+      if (isPartitioned) return applied
+      const confirm = async (): Promise<typeof applied> => {
+        const end = await hiveLog.endOf(shard)
+        // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So trust the end only if
+        // it reaches all offsets known here, and the log exists.
+        const row = table.rows[shard]
+        const isIntact = end >= Math.max(applied.end, row === undefined ? 0 : logOf(row) - 1) && (end > 0 || (await log.isThere(shard)))
+        return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : applied
+      }
+      const confirmed = confirm().catch(() => applied)
+      return Promise.race([confirmed, clock.sleep(replyMs).then(() => applied)])
+    })
+    const { here } = membership
+    const found = await Promise.all(ends)
+    return {
+      isCutOff: isPartitioned,
+      ends: found.map(({ end }) => end),
+      ...(here !== undefined && { here }),
+      places: shards.map((shard) => workers.positionOf(shard)),
+      applied: shards.map((shard) => hiveLog.discardedTo(shard)),
+      acked: shards.map((shard) => hiveLog.ackedTo(shard)),
+      isSure: found.map(({ isSure }) => isSure),
+      isLost: shards.map((shard) => !workers.isFollowing(shard)),
+      isForgotten: shards.map((shard) => hasCrashed && hiveLog.confirmed.firstEnd(shard) === undefined),
+      completeMs: shards.map((shard) => Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.confirmed.completeMs(shard))),
+      kept: spooled,
+      table: table.revision > revision ? encodeTable(table) : null,
+    }
+  }
+
+  /**
+   * Whether the replica may lack records that another node acked as the shard leader. This is assumed until the replica has reached an end
+   * of the log that NATS confirmed at least `settledMs` after another node can last have been the leader. Each shard is checked separately,
+   * because after a partition some logs recover long before others. Checking `isPartitioned` is not enough: a node that is cut off together
+   * with its NATS server still receives its own heartbeats.
+   */
+  #mayLack(shard: ShardId): boolean {
+    const { membership, hiveLog, clock } = this.#deps
+    // `presentMs` is the time since another node can last have led the shard: since its heartbeat last claimed that, or since this node's
+    // last partition, in which it would have missed such a claim. Only a pause in both the responses from NATS and the heartbeats counts as
+    // a partition. A pause in the responses alone means that there were few writes, and one in the heartbeats alone that a peer was down.
+    const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
+    return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
+  }
+
+  /** Fetches the end of a shard's log. If that fails, it throws so that another replica is tried, or returns 0 in the last attempt. */
+  async #endOf(shard: ShardId, isPatient: boolean): Promise<number> {
+    const { hiveLog } = this.#deps
+    try {
+      return await hiveLog.endOf(shard)
+    } catch (thrown) {
+      if (!isPatient) throw thrown
+      return 0
+    }
+  }
+
+  async #untilApplied(shard: ShardId, offset: Offset, waitMs: number): Promise<void> {
+    const { workers, clock } = this.#deps
+    for (const endMs = clock.monotonicMs() + waitMs; workers.appliedTo(shard) < offset;) {
+      if (clock.monotonicMs() > endMs)
+        throw new PromhiveError('UNAVAILABLE', `shard ${shard} has applied ${workers.appliedTo(shard)} of ${offset} records here`, {
+          shard,
+        })
+      await clock.sleep(appliedPollMs)
+      // Pass newly received records to the worker now. Otherwise they would be held back to be applied in a batch.
+      workers.sendDeferred([shard])
+    }
+  }
+}

@@ -1,0 +1,319 @@
+// Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node that has one announces
+// it, every replica notes it as a loss, and replica-repair.ts fetches the replica's series from it. The node then removes the block.
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import type { ForeignBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { PendingSize } from '../../../cluster/placement/disk-space.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { Peers } from '../peers/peers.ts'
+import { isEstablished } from '../../../actors/membership/member-machine.ts'
+import { lostMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import { repairOperations } from '../../storage/shared/repair-operations.ts'
+import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
+import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import { toleranceMs } from '../../../actors/membership/clock-check.ts'
+import { MeasuredSizes, type MeasuredSizesDependencies } from './measured-sizes.ts'
+
+export type BlockImportsDependencies = MeasuredSizesDependencies & Readonly<{ peers: Pick<Peers, 'request'> }>
+
+export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
+
+/** What an import adds to a replica. A `bound` is the size of the whole block, whose node is still measuring. */
+type AddedSize = Readonly<{ kind: 'measured' | 'estimated' | 'bound'; bytes: number }>
+
+/** How long replicas remember an import after its block is gone, so that a late announcement does not start it again. */
+const rememberMs = 4 * requestDeadlineMs
+/** How long a node with replicas pauses if no import is in progress. A new foreign block shows as their loss, which ends the pause. */
+const idleMs = 60_000
+/** How long imports that would displace older samples wait for the next node to join. */
+const growingMs = 15 * 60_000
+/** Leaves room for the head to grow until more nodes have joined: a node that keeps a day of samples gains 1 % in `growingMs`. */
+const limitShare = 0.99
+/** Shards differ in size, so an estimate needs more room. */
+const estimateShare = 0.9
+/** The backup of a full hive is a little larger than its limit, because its heads have become blocks with an index. */
+const excessShare = 1.05
+const nothing = { blocks: [], deletions: [] }
+
+export class BlockImports {
+  readonly #deps: BlockImportsDependencies
+  /** The newest state of each node, including this one. */
+  readonly #states = new Map<NodeId, ImportState>()
+  /** Their blocks by key, because each poll looks up all of them for each shard. */
+  readonly #blocks = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
+  /** For imported and pending blocks that no member has: since when. */
+  #goneSinceMs = new Map<string, number>()
+  #idleUntilMs = -Infinity
+  #grown = { nodes: 0, atMs: -Infinity }
+  /** See `waitMs`. */
+  #waitMs = 0
+  /** Whether the present wait is in the log. */
+  #hasWarned = false
+  /** The keys of the blocks that an operator wants imported although they do not fit. */
+  readonly #accepted = new Set<string>()
+  /** The replicas and imports that were found to fit into this limit together. */
+  #fitting = { limitBytes: 0, parts: new Set<string>() }
+  readonly #sizes: MeasuredSizes
+
+  /** @param directory for temporary files. */
+  constructor(deps: BlockImportsDependencies, directory: string) {
+    this.#deps = deps
+    this.#sizes = new MeasuredSizes(deps, directory)
+    deps.membership.holdDrainsBy((node) => this.#isNeeded(node))
+  }
+
+  /** Replicas of older releases need the foreign blocks themselves. */
+  get isOn(): boolean {
+    return allRead(this.#deps.membership.table, recordFormats.repairs)
+  }
+
+  /** The live nodes that have a block: those with an intact one first, and among these this node. */
+  holders(key: string): Holder[] {
+    const { membership } = this.#deps
+    const rank = ({ node, block }: Holder): number => 2 * Number(block.isDamaged) + Number(node !== membership.number)
+    return [...this.#blocks]
+      .flatMap(([node, byKey]) => (byKey.get(key) ?? []).map((block) => ({ node, block })))
+      .filter(({ node }) => membership.isAlive(node))
+      .sort((a, b) => rank(a) - rank(b))
+  }
+
+  /** Whether all members have said that they do not have a block. */
+  isGone(key: string): boolean {
+    return this.#goneSinceMs.has(key)
+  }
+
+  /** Whether a node may still have a foreign block. One that is known to have such a block gets time to restart. */
+  #isNeeded(node: NodeId): boolean {
+    const { membership } = this.#deps
+    if (!this.isOn) return false
+    const blocks = this.#states.get(node)?.blocks
+    if (blocks === undefined) return membership.isAlive(node)
+    return membership.sinceHeartbeatMs(node) <= lostMs && blocks.length > 0
+  }
+
+  /**
+   * Whether imports wait for their sizes or for more nodes. The first nodes of a restored hive have more shards than they will keep, and
+   * if they imported these now, retention by size would delete history that fits in the end.
+   */
+  async awaitsRoom(): Promise<boolean> {
+    const { logger } = this.#deps
+    const waitMs = await this.#roomWaitMs()
+    if (waitMs === 'measuring') return true
+    if (!this.isOn || waitMs <= 0) this.#hasWarned = false
+    // While replicas move, the room is not known yet
+    else if (!this.#hasWarned && !this.#isMoving) {
+      this.#hasWarned = true
+      logger.warn(
+        {},
+        'Foreign blocks may not fit: their import waits for more nodes or a higher retention size. See promhive cluster status',
+      )
+    }
+    if (waitMs < 0 && this.#waitMs > 0) logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes the oldest')
+    this.#waitMs = this.isOn ? Math.max(0, waitMs) : 0
+    return waitMs > 0
+  }
+
+  /** How much longer imports wait for room; 0 if they do not, and Infinity if only an operator can end the wait. */
+  get waitMs(): number {
+    return this.#waitMs
+  }
+
+  /** Ends the wait for room. Returns whether there was one. */
+  async stopWaiting(): Promise<boolean> {
+    if (!this.isOn || !(await this.awaitsRoom())) return false
+    for (const { id } of this.#deps.workers.losses.all) this.#accepted.add(id)
+    return true
+  }
+
+  /**
+   * Blocks that exceed the limit by themselves come from a larger hive, and wait without a deadline. Others must not, because a hive
+   * whose history is limited by size is always nearly full. Negative if the deadline has passed.
+   */
+  async #roomWaitMs(): Promise<number | 'measuring'> {
+    const { membership, workers, clock } = this.#deps
+    const limitBytes = this.#deps.limitBytes()
+    const pending = this.#pending.filter(({ id }) => !this.#accepted.has(id))
+    if (pending.length === 0 || limitBytes === 0) {
+      this.#fitting.parts.clear()
+      return 0
+    }
+    const held = [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
+    const parts = new Set([...held.map(String), ...pending.map(({ shard, id }) => `${shard} ${id}`)])
+    // The decision stands until the end, because halfway the samples that two blocks share would count as both stored and pending.
+    if (limitBytes >= this.#fitting.limitBytes && parts.isSubsetOf(this.#fitting.parts)) return 0
+    const added = pending.map((loss) => this.#addedBy(loss))
+    const addedBytes = added.reduce((sum, { bytes }) => sum + bytes, 0)
+    const sizes = (await workers.requestAll(operations.replicaSizes, null)).flat()
+    const { rows, nodes, copies } = membership.table
+    const ownBytes = sizes.reduce((sum, [, size]) => sum + size, 0)
+    // The planner sees only empty replicas, and may give this node more of them.
+    const share = this.#isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
+    const roomBytes = limitBytes / Math.max(1, (share * rows.length) / sizes.length)
+    if (ownBytes + addedBytes <= (added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare) * roomBytes) {
+      this.#fitting = { limitBytes, parts }
+      return 0
+    }
+    if (added.some(({ kind }) => kind === 'bound')) return 'measuring'
+    return addedBytes > excessShare * roomBytes ? Infinity : this.#grown.atMs + growingMs - clock.monotonicMs()
+  }
+
+  get #isMoving(): boolean {
+    return this.#deps.membership.table.rows.some(({ learning, verified }) => learning.length > 0 || verified !== undefined)
+  }
+
+  /** What this node's replicas have yet to import, as far as that is known. */
+  pendingSizes(): PendingSize[] {
+    if (this.#deps.limitBytes() === 0) return []
+    const sizes = new Map<ShardId, number>()
+    for (const loss of this.#pending) {
+      const { kind, bytes } = this.#addedBy(loss)
+      if (kind !== 'bound') sizes.set(loss.shard, (sizes.get(loss.shard) ?? 0) + Math.ceil(bytes))
+    }
+    return [...sizes]
+  }
+
+  /** The imports whose blocks a live node has. */
+  get #pending(): Loss[] {
+    return this.#deps.workers.losses.all.filter(({ id, isImport }) => isImport && this.holders(id).length > 0)
+  }
+
+  #addedBy({ id, shard }: Loss): AddedSize {
+    const { length: shards } = this.#deps.membership.table.rows
+    const { bytes, sizes } = this.holders(id)[0]!.block
+    if (sizes === undefined) return { kind: 'estimated', bytes: bytes / modulusOf(shard, shards) }
+    if (sizes?.shards !== shards) return { kind: 'bound', bytes }
+    return { kind: 'measured', bytes: sizes.bytes.find(([its]) => its === shard)?.[1] ?? 0 }
+  }
+
+  /** The foreign blocks to which a deletion applies: all that a live node knows, and others that have arrived before, by any clock. */
+  async presentBlocks(): Promise<Required<Pick<BatchDeletion, 'imports' | 'arrivedBeforeMs'>>> {
+    const arrivedBeforeMs = Math.floor(this.#deps.clock.nowMs()) - toleranceMs
+    const states = await this.#exchangeWithLive([])
+    const held = this.#others.flatMap((node) => this.#states.get(node)?.blocks.map(({ key }) => key) ?? [])
+    return { imports: [...new Set([...states.flatMap(keysOf), ...held])].filter((key) => !this.isGone(key)), arrivedBeforeMs }
+  }
+
+  /** Passes deletions to the live nodes, so that their backups have them at once, even if they follow no log. */
+  async announce(deletions: readonly BatchDeletion[]): Promise<void> {
+    await this.#exchangeWithLive(deletions)
+  }
+
+  /** Returns the states of the nodes that respond, including this one. */
+  async #exchangeWithLive(deletions: readonly BatchDeletion[]): Promise<ImportState[]> {
+    const own = await this.#update({ blocks: [], deletions })
+    const live = this.#others.filter((node) => this.isOn && this.#deps.membership.isAlive(node))
+    return [own, ...(await this.#exchangeWith(live, { ...own, deletions }))]
+  }
+
+  /** Returns the states of the nodes that respond. */
+  async #exchangeWith(nodes: readonly NodeId[], state: ImportState): Promise<ImportState[]> {
+    const { membership, peers } = this.#deps
+    const outcomes = await Promise.allSettled(
+      nodes.map(async (node) => {
+        const other = (await peers.request(node, { kind: 'imports', from: membership.number, state }, requestDeadlineMs)) as ImportState
+        await this.exchange(node, other)
+        return other
+      }),
+    )
+    return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))
+  }
+
+  get #others(): NodeId[] {
+    const { table, number: own } = this.#deps.membership
+    return table.nodes.flatMap(({ number, state }) => (state === 'left' || number === own ? [] : [number]))
+  }
+
+  /** Takes note of another node's state, and returns this node's. */
+  exchange(from: NodeId, state: ImportState): Promise<ImportState> {
+    this.#note(from, state)
+    return this.#update(state)
+  }
+
+  #note(node: NodeId, state: ImportState): void {
+    this.#states.set(node, state)
+    this.#blocks.set(
+      node,
+      Map.groupBy(state.blocks, ({ key }) => key),
+    )
+    for (const { key } of state.blocks) this.#goneSinceMs.delete(key)
+    if (state.blocks.length + state.deletions.length > 0) this.#idleUntilMs = -Infinity
+  }
+
+  async poll(): Promise<void> {
+    const { membership, workers, clock } = this.#deps
+    const { length: nodes } = membership.table.nodes
+    if (nodes > this.#grown.nodes) this.#grown = { nodes, atMs: clock.monotonicMs() }
+    const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
+    const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
+    if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.#isNeeded(number))) this.#idleUntilMs = -Infinity
+    if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
+    const isDue = this.#idleUntilMs === -Infinity
+    const state = await this.#update(nothing)
+    void this.#sizes.measure(state.blocks)
+    const keys = new Set(keysOf(state))
+    this.#idleUntilMs = keys.size === 0 ? clock.monotonicMs() + idleMs : -Infinity
+    if (keys.size === 0 && !isDue) return
+    const others = this.#others
+    const states = await this.#exchangeWith(others, state)
+    // A member that is down may return with a replica that has not imported a block, or with the block itself.
+    const haveAllResponded = states.length === others.length
+    if (haveAllResponded) {
+      const held = new Set([membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks.map(({ key }) => key)))
+      await this.#forget([...keys].filter((key) => !held.has(key)))
+    }
+    // A drain must not wait for a member that is down.
+    if (haveAllResponded || this.#isAboutToLeave) await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
+  }
+
+  get #isAboutToLeave(): boolean {
+    const { table, number } = this.#deps.membership
+    return nodeOf(table, number)?.state === 'draining' && !isEstablished(table, number)
+  }
+
+  #isImported(key: string): boolean {
+    const has = (node: NodeId, shard: number): boolean =>
+      this.#states.get(node)?.imported.some(([id, keys]) => id === shard && keys.includes(key)) === true
+    return this.#deps.membership.table.rows.every(({ ready }, shard) => ready.length > 0 && ready.every((node) => has(node, shard)))
+  }
+
+  /** After this, the same block can be imported again, for example to undo a deletion. */
+  async #forget(gone: readonly string[]): Promise<void> {
+    const nowMs = this.#deps.clock.monotonicMs()
+    this.#goneSinceMs = new Map(gone.map((key) => [key, this.#goneSinceMs.get(key) ?? nowMs]))
+    const old = gone.filter((key) => nowMs - this.#goneSinceMs.get(key)! > rememberMs)
+    for (const key of gone) this.#accepted.delete(key)
+    if (old.length > 0) await this.#update(nothing, old)
+  }
+
+  async #drop(blocks: readonly ForeignBlock[]): Promise<void> {
+    const { workers, logger } = this.#deps
+    if (blocks.length === 0) return
+    await workers.request(foreignBlocksWorker, repairOperations.dropImported, blocks)
+    await workers.requestAll(operations.maintain, null)
+    logger.info({ blocks: blocks.map(({ ulid }) => ulid) }, 'Foreign blocks are divided into shards')
+  }
+
+  async #update({ blocks, deletions }: Pick<ImportState, 'blocks' | 'deletions'>, gone: readonly string[] = []): Promise<ImportState> {
+    const { workers, membership } = this.#deps
+    const responses = await workers.requestAll(repairOperations.imports, { blocks, deletions, gone })
+    const state = {
+      blocks: responses.flatMap((one) => one.blocks).map((block) => this.#sizes.announced(block)),
+      imported: responses.flatMap((one) => one.imported),
+      pending: responses.flatMap((one) => one.pending),
+      deletions: responses.flatMap((one) => one.deletions),
+    }
+    this.#note(membership.number, state)
+    return state
+  }
+}
+
+function keysOf({ blocks, imported, pending, deletions }: ImportState): string[] {
+  return [
+    ...blocks.map(({ key }) => key),
+    ...imported.flatMap(([, keys]) => keys),
+    ...pending,
+    ...deletions.flatMap(({ imports }) => imports!),
+  ]
+}

@@ -1,0 +1,188 @@
+// Replaces damaged blocks by their samples in the bucket, on a single server and where no replica can (docs/internals/repair.md).
+// That the bucket has a block's time does not prove that it has all its samples, and the proof needs the block's meta.json. So it is
+// recorded while the block is intact.
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Serial } from '../../base/serial.ts'
+import type { TimeRange } from '../../history/cover.ts'
+import type { LocalBlock } from '../../history/coverage.ts'
+import type { HistoryStatus } from '../../history/history.ts'
+import { rawBlocks } from '../../history/lost-blocks.ts'
+import { difference, intersection, rangeOf, touches, union } from '../../history/ranges.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { blockNames } from '../../tsdb/block/directory.ts'
+import { readMeta, type BlockMeta, type BlockShard } from '../../tsdb/block/meta.ts'
+import type { HistoryClient } from '../../history-thread/client.ts'
+import type { HistoryState, UploadedBlock } from '../../history-thread/state.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { printSpan } from '../../storage/shared/losses.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import { repairOperations } from '../../storage/shared/repair-operations.ts'
+
+/** As in a block's meta.json, which omits zeros. */
+type WrittenMeta = LocalBlock & Readonly<{ stats: Partial<BlockMeta['stats']>; promhive?: BlockShard }>
+type StoredBlock = WrittenMeta & Readonly<{ shard: BlockShard | null }>
+
+export type BucketRepairDependencies = Readonly<{
+  workers: StorageWorkers
+  client: Pick<HistoryClient, 'call'>
+  state: HistoryState
+  status: () => HistoryStatus
+  /** Those of the storage's blocks whose samples are all in the bucket. */
+  uploaded: (blocks: readonly StoredBlock[]) => StoredBlock[]
+  /** Fetches the deletions that other nodes know; null on a single server. */
+  pull: (() => Promise<void>) | null
+  /** The number of shards before any split. */
+  firstShards: number
+  directory: string
+  disk: Disk
+  clock: Clock
+  logger: Logger
+}>
+
+/** Another replica is the cheaper source, so it gets this much time. */
+const replicaFirstMs = 20_000
+const retryMs = 5 * 60_000
+
+export class BucketRepair {
+  readonly #deps: BucketRepairDependencies
+  readonly #serial = new Serial()
+  /** By damaged block: the time of the next attempt. */
+  #dueMs = new Map<string, number>()
+  #isStopped = false
+
+  constructor(deps: BucketRepairDependencies) {
+    this.#deps = deps
+    deps.disk.remove(deps.directory)
+  }
+
+  /** Makes the attempts that are due, or with `isUrgent` all. Failures are logged, and leave their losses. */
+  run(isUrgent: boolean): Promise<void> {
+    const { clock, logger, pull } = this.#deps
+    const warn = (block?: string) => (thrown: unknown) =>
+      void (this.#isStopped || logger.warn({ block, err: messageOf(thrown) }, 'Cannot repair from the bucket now: retrying'))
+    return this.#serial.run(async () => {
+      if (this.#isStopped) return
+      await this.#recordUploads().catch(warn())
+      const damaged = this.#damaged()
+      const firstMs = clock.monotonicMs() + (pull === null ? 0 : replicaFirstMs)
+      this.#dueMs = new Map(damaged.map(({ ulid }) => [ulid, this.#dueMs.get(ulid) ?? firstMs]))
+      for (const block of damaged) {
+        if (this.#isStopped || (!isUrgent && clock.monotonicMs() < this.#dueMs.get(block.ulid)!)) continue
+        const outcome = await this.#repair(block).catch(warn(block.ulid))
+        this.#dueMs.set(block.ulid, outcome === 'incomplete' ? Infinity : clock.monotonicMs() + retryMs)
+      }
+    })
+  }
+
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  #lossesOf(ulid: string): Loss[] {
+    return this.#deps.workers.losses.all.filter(({ id }) => id === ulid)
+  }
+
+  #damaged(): UploadedBlock[] {
+    return this.#deps.state.uploaded.filter(({ ulid }) => this.#lossesOf(ulid).length > 0)
+  }
+
+  async #recordUploads(): Promise<void> {
+    const { workers, state, status, uploaded } = this.#deps
+    const deletions = state.deletions.length
+    const metas = (await workers.requestAll(operations.blocks, null)).flat() as WrittenMeta[]
+    const needed = new Set([...metas.map(({ ulid }) => ulid), ...workers.losses.all.map(({ id }) => id)])
+    const known = new Set(state.uploaded.map(({ ulid }) => ulid))
+    // The record of a compacted block stays until the new block has inherited its sources
+    const unrecorded = metas.filter(({ ulid }) => !known.has(ulid)).map(rangeOf)
+    const kept = state.uploaded.filter(({ ulid, ranges }) => needed.has(ulid) || ranges.some((range) => touches(unrecorded, range)))
+    const inBucket = union(status().ownBlocks.map(rangeOf))
+    const added = uploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
+      .filter(({ ulid }) => !known.has(ulid))
+      // Samples that only the bucket has may be deleted ones: release 0.2 did not pass its deletions on
+      .filter((meta) => !touches(state.coverage.uncovered, rangeOf(meta)))
+      // The bucket's own retention may have removed the beginning
+      .filter((meta) => touches(inBucket, rangeOf(meta)) && inBucket[0]!.startMs <= meta.minTime)
+      .map((meta): UploadedBlock => ({
+        ulid: meta.ulid,
+        shard: meta.shard && { shard: meta.shard.shard, generation: meta.shard.generation },
+        ranges: intersection([rangeOf(meta)], inBucket),
+        hasGaps: difference([rangeOf(meta)], inBucket).length > 0,
+        sources: this.#sourcesEver(rangeOf(meta)),
+        samples: (meta.stats.numTombstones ?? 0) > 0 ? null : (meta.stats.numSamples ?? null),
+        deletions,
+      }))
+    if (added.length > 0 || kept.length < state.uploaded.length) state.noteUploaded([...kept, ...added])
+  }
+
+  #sourcesEver(range: TimeRange): number[] {
+    const { state, status } = this.#deps
+    const present = rawBlocks(status().ownBlocks).filter((block) => touches([rangeOf(block)], range))
+    const earlier = state.uploaded.filter(({ ranges }) => touches(ranges, range))
+    return [...new Set([...present, ...earlier].flatMap(({ sources = [] }) => [...sources]))]
+  }
+
+  async #repair(block: UploadedBlock): Promise<'done' | 'incomplete'> {
+    const { workers, client, pull, firstShards, logger } = this.#deps
+    const { ulid: id, ranges } = block
+    await pull?.()
+    await client.call('list', null)
+    const [loss] = this.#lossesOf(id)
+    if (loss === undefined) return 'done'
+    const span = { startMs: ranges[0]!.startMs, endMs: ranges.at(-1)!.endMs }
+    let samples = 0
+    for (const shard of block.shard === null ? Array.from({ length: firstShards }, (_, i) => i) : [block.shard.shard]) {
+      // A single server does not know the shard of a block without meta.json, so the loss may be noted for other shards
+      if (pull === null) await workers.requestOwner(shard, repairOperations.addLoss, { shard, id, span, cause: loss.cause })
+      samples += await this.#fill(shard, block, loss)
+    }
+    if (!this.#isComplete(block, samples)) {
+      logger.warn({ block: id, range: printSpan(span) }, 'The bucket may lack samples of a damaged block: the warnings stay')
+      return 'incomplete'
+    }
+    // The end of the first loss sets the block aside, so all shards must have their samples by then
+    for (const { shard } of this.#lossesOf(id))
+      await workers.requestOwner(shard, repairOperations.install, { shard, id, path: null, rest: null })
+    await workers.requestAll(operations.maintain, null)
+    logger.info({ block: id, range: printSpan(span) }, 'A block is repaired from the bucket')
+    return 'done'
+  }
+
+  /**
+   * A block that is marked and removed is not uploaded again, and its gap looks like a time without samples. The number of samples
+   * tells them apart, unless a deletion or a split has lowered it. Then the sources do, which compactions and purges preserve.
+   */
+  #isComplete({ shard, ranges, hasGaps, sources = [], samples, deletions }: UploadedBlock, copied: number): boolean {
+    const { state, status, workers, firstShards } = this.#deps
+    const hasSplit = shard !== null && workers.modulusOf(shard.shard) !== Math.max(firstShards, shard.generation)
+    const hasDeleted = state.deletions.slice(deletions).some((deletion) => touches(ranges, deletion))
+    const present = new Set(rawBlocks(status().ownBlocks).flatMap((block) => [...block.sources]))
+    const hasAllBlocks = !hasGaps && sources.every((source) => present.has(source))
+    return (samples !== null && copied >= samples) || (hasAllBlocks && (samples === null || hasSplit || hasDeleted))
+  }
+
+  /** Returns the number of samples that it has copied. */
+  async #fill(shard: number, { ulid: id, ranges }: UploadedBlock, { startMs, endMs }: Loss): Promise<number> {
+    const { workers, client, state, firstShards, directory, disk } = this.#deps
+    const { deletions, target } = state
+    const modulus = workers.modulusOf(shard)
+    if (modulus === null) throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting or moving`)
+    makeDurableDirectory(disk, directory)
+    try {
+      await client.call('extract', { shard, modulus, generation: modulus > firstShards ? modulus : 1, ranges, directory })
+      // The loss collects the deletions since it began, but the replica may have been replaced meanwhile
+      if (state.deletions !== deletions || state.target !== target)
+        throw new PromhiveError('UNAVAILABLE', 'samples were deleted, or the external labels have changed')
+      let samples = 0
+      for (const name of blockNames(disk, directory)) {
+        samples += readMeta(disk, `${directory}/${name}`).stats.numSamples
+        await workers.requestOwner(shard, repairOperations.install, { shard, id, path: `${directory}/${name}`, rest: { startMs, endMs } })
+      }
+      return samples
+    } finally {
+      if (!this.#isStopped) disk.remove(directory)
+    }
+  }
+}

@@ -1,0 +1,78 @@
+// Lets every node show the losses and pending imports of all nodes in its status. Nothing else depends on these reports.
+import type { Bus } from '../../../cluster/ports.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import type { NodeId } from '../../model/ids.ts'
+import { every, type Clock } from '../../ports/clock.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { pollEveryMs } from '../../../actors/membership/timers.ts'
+import type { KnownLosses } from '../../storage/main/known-losses.ts'
+import { printLoss } from '../../storage/shared/losses.ts'
+import type { BlockImports } from './block-imports.ts'
+import type { BlockOrigins } from './block-origins.ts'
+
+const subject = 'hive.losses'
+/** A node repeats its report for as long as it has losses. */
+const validMs = 3 * pollEveryMs
+
+type Report = Readonly<{ node: NodeId; texts: readonly string[] }>
+
+export class LossReports {
+  readonly #clock: Clock
+  readonly #reports = new Map<NodeId, Report & Readonly<{ atMs: number }>>()
+  readonly #own: () => Report
+  readonly stop: () => void
+
+  constructor(
+    deps: Readonly<{ bus: Bus; clock: Clock; membership: Membership }>,
+    losses: KnownLosses,
+    imports: Pick<BlockImports, 'waitMs'>,
+    origins: Pick<BlockOrigins, 'failed'>,
+  ) {
+    const { bus, clock, membership } = deps
+    const { number: node } = membership
+    this.#clock = clock
+    this.#own = () => ({
+      node,
+      texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses, imports.waitMs, origins.failed.length),
+    })
+    const unsubscribe = bus.subscribe(subject, ({ body }) => {
+      const report = body as Report
+      if (report.node !== node) this.#reports.set(report.node, { ...report, atMs: clock.monotonicMs() })
+    })
+    const stop = every(
+      clock,
+      pollEveryMs,
+      () => losses.all.length + origins.failed.length > 0 && bus.publish(subject, { body: this.#own() }),
+    )
+    this.stop = () => {
+      stop()
+      unsubscribe()
+    }
+  }
+
+  texts(): string[] {
+    const valid = this.#reports.values().filter(({ atMs }) => this.#clock.monotonicMs() - atMs < validMs)
+    return [this.#own(), ...valid].flatMap(({ texts }) => texts)
+  }
+}
+
+function describe(name: string, { all, uncovered }: KnownLosses, waitMs: number, failed: number): string[] {
+  const damage = uncovered.filter(({ isImport }) => isImport !== true)
+  const imports = new Set((waitMs > 0 ? all : uncovered).filter(({ isImport }) => isImport).map(({ id }) => id)).size
+  const blocks = printBlocks(imports)
+  const advice =
+    waitMs === Infinity
+      ? 'add a node, raise retention.size, or give up the oldest samples with `promhive cluster verify --accept-losses`'
+      : `add a node or raise retention.size within ${Math.ceil(waitMs / 60_000)} min, or the oldest samples may be deleted`
+  return [
+    ...(damage.length === 0
+      ? []
+      : [`${name} needs a repair (${printLoss(damage[0]!)}${damage.length > 1 ? `, and ${damage.length - 1} more` : ''})`]),
+    ...(imports === 0 ? [] : [waitMs > 0 ? `${name} has no room to import ${blocks}: ${advice}` : `${name} has yet to import ${blocks}`]),
+    ...(failed === 0 ? [] : [`${name} cannot import ${printBlocks(failed)} of another Promhive: see its log`]),
+  ]
+}
+
+function printBlocks(count: number): string {
+  return `${count} ${count === 1 ? 'block' : 'blocks'}`
+}

@@ -1,0 +1,38 @@
+// The losses for which replicas have refused one query. The query avoids these replicas, and returns to one only if no other is left.
+import type { Loss } from '../../../protocols/bus/repair-messages.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { Gaps } from '../../storage/shared/gaps.ts'
+import { lossesOf, refuseLosses } from '../../storage/shared/losses.ts'
+
+export class QueryLosses {
+  readonly #gaps: Gaps | undefined
+  readonly #byNode = new Map<NodeId, readonly Loss[]>()
+
+  constructor(gaps: Gaps | undefined) {
+    this.#gaps = gaps
+  }
+
+  /** Returns whether a node's error is such a refusal. */
+  note(node: NodeId, thrown: unknown): boolean {
+    const losses = lossesOf(thrown)
+    this.#byNode.set(node, [...(this.#byNode.get(node) ?? []), ...losses])
+    return losses.length > 0
+  }
+
+  preferred(shard: ShardId, nodes: readonly NodeId[]): readonly NodeId[] {
+    const intact = nodes.filter((node) => this.#of(shard, node).length === 0)
+    return intact.length > 0 ? intact : nodes
+  }
+
+  /** Notes the losses of the chosen replica as gaps, and returns them; null if the shard must be left out. Throws without `gaps`. */
+  accept(shard: ShardId, node: NodeId): readonly Loss[] | null {
+    const losses = this.#of(shard, node)
+    if (this.#gaps === undefined) refuseLosses(losses)
+    for (const loss of losses) this.#gaps!.lacksSpan(loss)
+    return losses.length > 0 && this.#gaps!.needsWholeRange ? null : losses
+  }
+
+  #of(shard: ShardId, node: NodeId): readonly Loss[] {
+    return this.#byNode.get(node)?.filter((loss) => loss.shard === shard) ?? []
+  }
+}

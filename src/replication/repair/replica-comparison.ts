@@ -1,0 +1,91 @@
+// Compares the blocks of two replicas, to find a loss that has left no damaged file behind, such as one from before there were manifests.
+// Replicas usually have the same blocks, which their summaries show. Only where these differ do both count their samples.
+import { totalOf } from '../../../protocols/bus/cluster-table.ts'
+import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { OwnReplicas } from '../reading/hive-holders.ts'
+import type { Peers } from '../peers/peers.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { longDeadlineMs } from '../../../actors/membership/timers.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { overlaps } from '../../storage/shared/losses.ts'
+import type { Operation } from '../../storage/shared/operations.ts'
+import { repairOperations } from '../../storage/shared/repair-operations.ts'
+
+export type ReplicaComparisonDependencies = Readonly<{
+  membership: Membership
+  workers: StorageWorkers
+  own: Pick<OwnReplicas, 'request'>
+  peers: Pick<Peers, 'request'>
+}>
+
+/** `blocks` describes those of both replicas in the range, and changes when they do. */
+type Difference = TimeSpan & Readonly<{ blocks: string }>
+
+export class ReplicaComparison {
+  readonly #deps: ReplicaComparisonDependencies
+  /** By shard and other node: the differences in which this replica lacks nothing, so that they are counted only once. */
+  readonly #harmless = new Map<string, ReadonlySet<string>>()
+
+  constructor(deps: ReplicaComparisonDependencies) {
+    this.#deps = deps
+  }
+
+  summary(shard: ShardId, node: NodeId): Promise<ReplicaSummary> {
+    return this.#request(node, repairOperations.summary, { shard })
+  }
+
+  /** The ranges in which this node's replica has fewer samples than that of `node`, newest first. Throws if a deletion interferes. */
+  async *lacks(shard: ShardId, node: NodeId): AsyncGenerator<Readonly<{ span: TimeSpan; own: number; other: number }>> {
+    const { number } = this.#deps.membership
+    const before = await this.summary(shard, number)
+    const found = differences(before, await this.summary(shard, node))
+    const known = this.#harmless.get(`${shard} ${node}`)
+    const harmless = new Set(found.map(({ blocks }) => blocks).filter((blocks) => known?.has(blocks)))
+    this.#harmless.set(`${shard} ${node}`, harmless)
+    for (const { blocks, ...span } of found.toReversed()) {
+      if (harmless.has(blocks)) continue
+      const isComparable = ({ deletions, settled, losses }: ReplicaSummary): boolean => {
+        if (deletions !== before.deletions) throw new PromhiveError('UNAVAILABLE', `samples of shard ${shard} were deleted meanwhile`)
+        return settled.startMs <= span.startMs && settled.endMs >= span.endMs && !losses.some((loss) => overlaps(loss, span))
+      }
+      if (!isComparable(before)) continue
+      // The other replica counts first. This one then has all records that the other had, and no deletion that the other lacked.
+      const other = await this.#request(node, repairOperations.countSamples, { shard, span })
+      if (!isComparable(await this.summary(shard, number))) continue
+      const own = await this.#request(number, repairOperations.countSamples, { shard, span })
+      if (own >= other) harmless.add(blocks)
+      else if (isComparable(await this.summary(shard, number))) yield { span, own, other }
+    }
+  }
+
+  /** Runs an operation on a replica that has reached the end of the log. */
+  async #request<Q extends Readonly<{ shard: ShardId }>, A>(node: NodeId, operation: Operation<Q, A | null>, request: Q): Promise<A> {
+    const { membership, workers, own, peers } = this.#deps
+    const { shard } = request
+    const offsets = [workers.appliedTo(shard)]
+    const about = { shards: [shard], total: totalOf(membership.table), offsets, isLookedUp: true, isPatient: false }
+    const responses = await (node === membership.number
+      ? own.request(operation, request, about)
+      : peers.request(node, { kind: 'ask', operation: operation.name, question: request, ...about }, longDeadlineMs))
+    const response = (responses as (A | null)[]).find((one) => one !== null)
+    if (response === undefined) throw new PromhiveError('UNAVAILABLE', `node ${node} has no replica of shard ${shard}`)
+    return response
+  }
+}
+
+/** The ranges in which the other replica has a block that this one has not, within the settled times of this one. Oldest first. */
+function differences(own: ReplicaSummary, other: ReplicaSummary): Difference[] {
+  const print = ({ ulid, samples, tombstones }: BlockSummary): string => `${ulid} ${samples} ${tombstones}`
+  const known = new Set(own.blocks.map(print))
+  return other.blocks
+    .filter((block) => !known.has(print(block)))
+    .map(({ startMs, endMs }) => ({ startMs: Math.max(startMs, own.settled.startMs), endMs: Math.min(endMs, own.settled.endMs) }))
+    .filter(({ startMs, endMs }) => startMs <= endMs)
+    .sort((a, b) => a.startMs - b.startMs)
+    .map((span) => {
+      const sides = [own, other].map(({ blocks }) => blocks.filter((block) => overlaps(block, span)).map(print))
+      return { ...span, blocks: JSON.stringify([span, sides]) }
+    })
+}

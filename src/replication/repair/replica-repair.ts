@@ -1,0 +1,283 @@
+// Keeps this node's in-sync replicas complete (docs/internals/repair.md). For each one it does what is due, in this order:
+//
+//   scrub ─▶ fetch the samples of each loss from another node ─▶ compare with the other replicas ─▶ list it as verified in the table
+import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import type { ExtractResponse } from '../../../protocols/bus/peer-message.ts'
+import type { ExtractRequest, Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { messageOf } from '../../base/errors.ts'
+import { largest, smallest } from '../../base/extremes.ts'
+import { Serial } from '../../base/serial.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import { every } from '../../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { blockNames } from '../../tsdb/block/directory.ts'
+import type { PeerResponder } from '../peers/peer-responder.ts'
+import type { ReplicaFetcher } from '../replicas/replica-fetcher.ts'
+import type { ShardReplicas } from '../replicas/shard-replicas.ts'
+import { pollEveryMs, requestDeadlineMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
+import { overlaps, printSpan } from '../../storage/shared/losses.ts'
+import { repairOperations } from '../../storage/shared/repair-operations.ts'
+import { BlockImports, type BlockImportsDependencies } from './block-imports.ts'
+import { ReplicaComparison, type ReplicaComparisonDependencies } from './replica-comparison.ts'
+import { repairingNodes } from '../../../protocols/bus/older-members.ts'
+
+export type ReplicaRepairDependencies = BlockImportsDependencies &
+  ReplicaComparisonDependencies &
+  Readonly<{
+    replicas: Pick<ShardReplicas, 'isInUse' | 'isMoving' | 'movesOf'>
+    fetcher: Pick<ReplicaFetcher, 'fetchGiven'>
+    responder: Pick<PeerResponder, 'extract' | 'take'>
+    disk: Disk
+    dataDirectory: string
+  }>
+
+class Progress {
+  readonly serial = new Serial()
+  isBusy = false
+  /** The replica's `movesOf` at its last scrub. A new copy has the damage of its source. */
+  scrubbedMoves = 0
+  /** Whether it was scrubbed since the planner asked for that. */
+  isScrubbed = false
+  /** The number of attempts in a row that have failed or left losses, and the time of the next one. */
+  attempts = 0
+  dueMs = -Infinity
+  /** What the last attempt depended on. If that changes, the next one need not wait. */
+  inputs = ''
+  /** By loss: the sources that have given what they had, each with its state at that time. */
+  readonly exhausted = new Map<string, Set<string>>()
+}
+
+export const compareEveryMs = 5 * 60_000
+const retryMsMax = 30_000
+
+export class ReplicaRepair {
+  readonly imports: BlockImports
+  readonly #deps: ReplicaRepairDependencies
+  readonly #comparison: ReplicaComparison
+  readonly #progress: Progress[] = []
+  readonly #stops: readonly (() => void)[]
+  #isPollingImports = false
+  #isStopped = false
+
+  constructor(deps: ReplicaRepairDependencies) {
+    this.#deps = deps
+    this.imports = new BlockImports(deps, `${this.#root}/sizes`)
+    this.#comparison = new ReplicaComparison(deps)
+    deps.disk.remove(this.#root)
+    this.#stops = [every(deps.clock, pollEveryMs, this.#poll), deps.membership.onChange(this.#poll), deps.workers.losses.onNew(this.#poll)]
+    this.#poll()
+  }
+
+  /** Compares and repairs all replicas now. Throws if a live node does not respond. */
+  async now(): Promise<void> {
+    for (const shard of this.#deps.membership.table.rows.keys())
+      if (this.#isInSync(shard)) await this.#of(shard).serial.run(() => this.#check(shard))
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    for (const stop of this.#stops) stop()
+  }
+
+  get #root(): string {
+    return `${this.#deps.dataDirectory}/promhive/incoming/repair`
+  }
+
+  #of(shard: ShardId): Progress {
+    return (this.#progress[shard] ??= new Progress())
+  }
+
+  #lossesOf(shard: ShardId): Loss[] {
+    return this.#deps.workers.losses.all.filter((loss) => loss.shard === shard && (this.imports.isOn || loss.isCovered !== true))
+  }
+
+  #isInSync(shard: ShardId): boolean {
+    const { membership, replicas } = this.#deps
+    const isListed = membership.table.rows[shard]!.ready.includes(membership.number)
+    return !this.#isStopped && isListed && replicas.isInUse(shard) && !replicas.isMoving(shard)
+  }
+
+  /** The other live nodes with an in-sync replica that can serve a repair. */
+  #othersOf(shard: ShardId): NodeId[] {
+    const { membership } = this.#deps
+    const { table, number } = membership
+    return repairingNodes(table, table.rows[shard]!.ready).filter((node) => node !== number && membership.isAlive(node))
+  }
+
+  readonly #poll = (): void => {
+    const { membership, replicas, clock } = this.#deps
+    if (membership.fence !== null) return
+    void this.#pollImports()
+    if (membership.isPartitioned) return
+    membership.table.rows.forEach(({ verified }, shard) => {
+      const progress = this.#of(shard)
+      if (verified === undefined) progress.isScrubbed = false
+      if (progress.isBusy || !this.#isInSync(shard)) return
+      const losses = this.#lossesOf(shard).map(({ id }) => `${id} ${this.imports.holders(id).length}`)
+      const isAsked = verified?.includes(membership.number) === false
+      const inputs = JSON.stringify([
+        losses,
+        isAsked,
+        losses.length > 0 && membership.table.revision,
+        replicas.movesOf(shard),
+        this.#othersOf(shard).sort((a, b) => a - b),
+      ])
+      if (inputs === progress.inputs && clock.monotonicMs() < progress.dueMs) return
+      if (inputs !== progress.inputs) progress.attempts = 0
+      progress.inputs = inputs
+      void this.#attempt(shard, progress)
+    })
+  }
+
+  async #pollImports(): Promise<void> {
+    if (this.#isPollingImports) return
+    this.#isPollingImports = true
+    await this.imports.poll().catch((thrown: unknown) => this.#deps.logger.debug({ err: messageOf(thrown) }, 'Cannot check imports now'))
+    this.#isPollingImports = false
+  }
+
+  async #attempt(shard: ShardId, progress: Progress): Promise<void> {
+    const { membership, clock, logger } = this.#deps
+    progress.isBusy = true
+    let isDone = false
+    try {
+      await progress.serial.run(() => this.#check(shard))
+      isDone = this.#lossesOf(shard).length === 0 && membership.table.rows[shard]!.verified === undefined
+    } catch (thrown) {
+      // The first attempts often fail only because a replica is starting or moving.
+      logger[progress.attempts < 4 ? 'debug' : 'warn']({ shard, err: messageOf(thrown) }, 'Cannot verify or repair a replica now: retrying')
+    }
+    progress.attempts = isDone ? 0 : progress.attempts + 1
+    progress.dueMs = clock.monotonicMs() + (isDone ? compareEveryMs : Math.min(retryMsMax, 2 ** progress.attempts * (pollEveryMs / 4)))
+    progress.isBusy = false
+  }
+
+  async #check(shard: ShardId): Promise<void> {
+    const { membership, workers, replicas } = this.#deps
+    const progress = this.#of(shard)
+    const moves = replicas.movesOf(shard)
+    const isAsked = membership.table.rows[shard]!.verified !== undefined
+    if (progress.scrubbedMoves !== moves || (isAsked && !progress.isScrubbed)) {
+      await workers.requestOwner(shard, repairOperations.scrub, { shard })
+      if (progress.scrubbedMoves !== moves) progress.exhausted.clear()
+      progress.scrubbedMoves = moves
+      progress.isScrubbed = isAsked
+    }
+    if (!(await this.#isComplete(shard))) await this.#list(shard, false)
+    await this.#repair(shard)
+    for (const node of this.#othersOf(shard)) await this.#compare(shard, node)
+    await this.#list(shard, (await this.#isComplete(shard)) && progress.isScrubbed && replicas.movesOf(shard) === moves)
+  }
+
+  /** An import that waits for room must not keep shards from moving. Its samples are safe in the foreign block. */
+  async #isComplete(shard: ShardId): Promise<boolean> {
+    const { imports } = this
+    const awaitsRoom = await imports.awaitsRoom()
+    return this.#lossesOf(shard).every(({ id }) => awaitsRoom && imports.holders(id).length > 0)
+  }
+
+  /** Repairs one range after the other, so that the disk has the duplicates of only one at a time. */
+  async #compare(shard: ShardId, node: NodeId): Promise<void> {
+    const { membership, workers, replicas, logger } = this.#deps
+    const moves = replicas.movesOf(shard)
+    for await (const { span, own, other } of this.#comparison.lacks(shard, node)) {
+      if (replicas.movesOf(shard) !== moves) return
+      const cause = `it has ${own} samples where ${nodeOf(membership.table, node)!.name} has ${other}`
+      logger.error({ shard, range: printSpan(span), cause }, 'A replica lacks samples that another one has')
+      await workers.requestOwner(shard, repairOperations.addLoss, { shard, span, cause })
+      await this.#repair(shard)
+    }
+  }
+
+  /** Answers the planner, if it waits to remove another replica of the shard. */
+  async #list(shard: ShardId, isVerified: boolean): Promise<void> {
+    const { membership } = this.#deps
+    const { number } = membership
+    const step = ({ verified, ...row }: TableRow): TableRow | null => {
+      if (verified === undefined || verified.includes(number) === isVerified) return null
+      return { ...row, verified: isVerified ? [...verified, number] : verified.filter((node) => node !== number) }
+    }
+    if (!this.#isStopped && step(membership.table.rows[shard]!) !== null) await membership.changeLogs!(shard, step)
+  }
+
+  /** Tries all sources for all losses, and then throws the last error. */
+  async #repair(shard: ShardId): Promise<void> {
+    const { exhausted } = this.#of(shard)
+    let failure: unknown = null
+    for (const { id, isImport = false } of this.#lossesOf(shard)) {
+      const tried = exhausted.get(id) ?? new Set()
+      exhausted.set(id, tried)
+      const isFromBlock = isImport && !this.imports.isGone(id)
+      if (isFromBlock && (await this.imports.awaitsRoom())) continue
+      for (const { node, block } of isFromBlock ? this.imports.holders(id) : this.#othersOf(shard).map((node) => ({ node, block: null }))) {
+        const loss = this.#lossesOf(shard).find((one) => one.id === id)
+        if (loss === undefined || !this.#isInSync(shard)) break
+        try {
+          const state = block ?? (await this.#comparison.summary(shard, node)).losses.filter((other) => overlaps(other, loss))
+          const isIntact = Array.isArray(state) ? state.length === 0 : !state.isDamaged
+          const source = JSON.stringify([node, state])
+          if (isIntact || !tried.has(source)) await this.#fillFrom(loss, node, block?.key)
+          tried.add(source)
+        } catch (thrown) {
+          failure = thrown
+        }
+      }
+    }
+    for (const id of exhausted.keys()) if (!this.#lossesOf(shard).some((loss) => loss.id === id)) exhausted.delete(id)
+    if (failure !== null) throw failure
+  }
+
+  /** Adds the samples that a node has for a loss, in its replica or in the foreign block with this key. */
+  async #fillFrom({ shard, id, startMs, endMs }: Loss, node: NodeId, key: string | undefined): Promise<void> {
+    const { membership, workers, replicas, disk, logger } = this.#deps
+    const moves = replicas.movesOf(shard)
+    const span = { startMs, endMs }
+    const directory = `${this.#root}/${shard}`
+    // Waits for the end of the log, whose deletions would otherwise apply to a block that arrived after them
+    if (key !== undefined) await this.#comparison.summary(shard, membership.number)
+    const about = { shard, total: membership.table.rows.length, offset: workers.appliedTo(shard) }
+    makeDurableDirectory(disk, this.#root)
+    try {
+      const { lacking } = await this.#download(node, { kind: 'extract', ...about, span, ...(key !== undefined && { key }) }, directory)
+      if (replicas.movesOf(shard) !== moves || !this.#isInSync(shard)) return
+      const [name] = blockNames(disk, directory)
+      const rest = commonPart(span, lacking)
+      await workers.requestOwner(shard, repairOperations.install, {
+        shard,
+        id,
+        path: name === undefined ? null : `${directory}/${name}`,
+        rest,
+      })
+      const fields = { shard, from: nodeOf(membership.table, node)!.name, range: printSpan(rest ?? span) }
+      if (rest !== null) logger.error(fields, 'A replica cannot be repaired completely, because the other copy is incomplete too')
+      else if (key === undefined) logger.info(fields, 'A replica is repaired')
+    } finally {
+      if (!this.#isStopped) disk.remove(directory)
+    }
+  }
+
+  async #download(node: NodeId, request: ExtractRequest, directory: string): Promise<ExtractResponse> {
+    const { membership, peers, fetcher, responder } = this.#deps
+    if (node === membership.number) {
+      const extract = await responder.extract(request)
+      responder.take(extract.copy, directory)
+      return extract
+    }
+    const extract = (await peers.request(node, request, transferDeadlineMs)) as ExtractResponse
+    try {
+      await fetcher.fetchGiven(node, extract, directory)
+      return extract
+    } finally {
+      await peers.request(node, { kind: 'release', copy: extract.copy }, requestDeadlineMs).catch(() => {})
+    }
+  }
+}
+
+/** The smallest range that includes all times of `span` that are also in one of the others, which overlap it; null if there are none. */
+function commonPart(span: TimeSpan, others: readonly TimeSpan[]): TimeSpan | null {
+  if (others.length === 0) return null
+  return {
+    startMs: Math.max(span.startMs, smallest(others.map(({ startMs }) => startMs))),
+    endMs: Math.min(span.endMs, largest(others.map(({ endMs }) => endMs))),
+  }
+}

@@ -1,0 +1,47 @@
+// Reports records that were permanently lost together with a shard's log: as an error in the log, and for the cluster API and tool.
+// So that one incident gives one error, only the planner logs it, and only after no further loss has been recorded for `logAfterMs`.
+// A node does not log losses from before its start; the API and the metrics keep showing them.
+import type { Logger } from '../../base/logger.ts'
+import { every, type Clock } from '../../ports/clock.ts'
+import { goneOf } from '../../../cluster/placement/later-logs.ts'
+import type { ClusterTable } from '../../../protocols/bus/cluster-table.ts'
+import type { GoneStatus } from '../../../protocols/http/cluster-responses.ts'
+import { isPlanner, type Membership } from '../../../actors/membership/membership.ts'
+import { logAfterMs } from '../../../actors/membership/timers.ts'
+
+export type DataLossLoggerDependencies = Readonly<{ membership: Membership; clock: Clock; logger: Logger }>
+
+/**
+ * For this many checks, the other nodes stand by in case the planner dies before it has logged a loss. The planner's own check may come one
+ * interval later than theirs, and its death takes less than another to notice.
+ */
+const standbyChecks = 3
+
+/** Starts watching the table. Returns a function that stops watching. */
+export function logDataLoss({ membership, clock, logger }: DataLossLoggerDependencies): () => void {
+  const newestMs = (): number => goneOf(membership.table)?.toMs ?? 0
+  let loggedMs = newestMs()
+  let seenMs = loggedMs
+  let quietChecks = 0
+  return every(clock, logAfterMs, () => {
+    quietChecks = seenMs === newestMs() ? quietChecks + 1 : 0
+    seenMs = newestMs()
+    if (quietChecks === 0 || quietChecks > standbyChecks || seenMs <= loggedMs || !isPlanner(membership)) return
+    loggedMs = seenMs
+    const gone = goneStatus(membership.table)!
+    logger.error(gone, describeGone(gone))
+  })
+}
+
+export function goneStatus(table: ClusterTable): GoneStatus | null {
+  const gone = goneOf(table)
+  if (gone === null) return null
+  const { records, shards, fromMs, toMs } = gone
+  return { records, shards, from: fromMs === 0 ? null : new Date(fromMs).toISOString(), until: new Date(toMs).toISOString() }
+}
+
+export function describeGone({ records, shards, from, until }: GoneStatus): string {
+  const many = records === 0 ? 'An unknown number of' : `At least ${records}`
+  const when = from === null ? `all until ${until}` : `from ${from} until ${until}`
+  return `${many} records of ${shards} ${shards === 1 ? 'shard' : 'shards'} are gone for good, ${when}: the NATS servers had lost them, and no node has them`
+}

@@ -1,0 +1,136 @@
+// Rescues the samples of a diverged replica before it is replaced (shard-replicas.ts). The replica has applied records that the shard's
+// current log lacks, so their samples are read from it and appended to that log, from which all replicas get them.
+//
+// The storage does not know which record a sample came from, only the oldest timestamp among the samples that arrived after an offset. So
+// all samples from that timestamp on are appended, including those that the other replicas already have. Duplicates have no effect.
+// The deletions of those records go first, and samples that the hive has deleted in the meantime are left out.
+// A repair's block would be simpler, but remote write reads only the log.
+import { PromhiveError } from '../../base/errors.ts'
+import type { Appender, HistogramSample, SeriesHandle } from '../../model/appender.ts'
+import { labelsKey } from '../../model/labels.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { operations, type SeriesColumns, type SeriesHolders } from '../../storage/shared/operations.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { retryMs } from '../../../actors/membership/timers.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+import { implies, readLedgers, reapplying, repeatOf, requestsOf } from '../../storage/shared/ledger.ts'
+import { seriesTest, type DeletedTimes } from '../../history/deletions.ts'
+import type { LogAppender } from '../../storage/main/appender.ts'
+import { overlaps } from '../../storage/shared/losses.ts'
+import { descendsFrom } from './lost-deletions.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+
+export type HandOverDependencies = Readonly<{ workers: StorageWorkers; holders: SeriesHolders; appender: LogAppender; clock: Clock }>
+
+/** The length of the time range that one request reads. It limits memory, because a request reads all series of the shard. */
+const spanMs = 60_000
+const samplesPerBatch = 5_000
+const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
+
+/** The number of appended samples, and the time range that was read. */
+export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: number }>
+
+/**
+ * Appends the samples that this node's replica received after `offset`, the last offset up to which it agrees with the current log.
+ * Resolves when all are durable. Retries failed appends, and stops early once `isWanted` returns false.
+ */
+export async function handOver(
+  { workers, holders, appender, clock }: HandOverDependencies,
+  shard: ShardId,
+  offset: Offset,
+  isWanted: () => boolean,
+): Promise<HandedOver> {
+  const span = await workers.requestOwner(shard, operations.since, { shard, offset })
+  const own = (await workers.requestAbout([shard], operations.status, { withLedger: true })).flatMap(({ ledger = [] }) => ledger)
+  const isMeant = descendsFrom(shard, workers)
+  for (const entry of own) if (entry.offset > offset && entry.request !== undefined) await appender.appendDeletion(repeatOf(entry), isMeant)
+  const applied = requestsOf(own.filter((entry) => entry.offset < Infinity))
+  const handles = new Map<string, SeriesHandle>()
+  let samples = 0
+  const write = async (series: readonly SeriesColumns[], times: TimeSpan, ledger: readonly BatchDeletion[]): Promise<void> => {
+    const requests = requestsOf([...own, ...ledger].filter((entry) => overlaps(entry, times)))
+    const missed = requests.filter((request) => !applied.some((one) => implies(one, request)))
+    const deleted: DeletedTimes = (labels) => missed.filter((request) => seriesTest(request)(labels))
+    // A deletion may reach the log after the ledger was read, and before these samples
+    const guard = reapplying({ ...times, known: requests.map(({ id }) => id) })
+    while (isWanted()) {
+      try {
+        const lateMs = clock.nowMs() - span.fromMs + spanMs
+        await Promise.all([append(appender, handles, series, deleted, lateMs), appender.appendDeletion(guard, isMeant)])
+        return
+      } catch (thrown) {
+        if (!(thrown instanceof PromhiveError)) throw thrown
+        await clock.sleep(retryMs)
+      }
+    }
+  }
+  try {
+    for (let startMs = span.fromMs; startMs <= span.toMs && isWanted(); startMs += spanMs) {
+      const times = { startMs, endMs: startMs + spanMs - 1 }
+      const range = { matchers: everything, ...times, samplesMax: Infinity }
+      const responses = (await workers.requestAbout([shard], operations.samples, range)).flat()
+      const ledger = responses.length === 0 ? [] : await readLedgers(holders)
+      for (let from = 0; from < responses.length;) {
+        let to = from
+        let count = 0
+        while (to < responses.length && count < samplesPerBatch) count += responses[to++]!.times.length
+        await write(responses.slice(from, to), times, ledger)
+        samples += count
+        from = to
+      }
+    }
+  } finally {
+    for (const handle of handles.values()) appender.release(handle)
+  }
+  return { samples, ...span }
+}
+
+/**
+ * Appends the samples of these series as one batch.
+ * @param known the handles of the series opened so far, by their labels. New ones are added, and the caller releases them.
+ * @param lateMs how late the samples may be without being rejected as too old.
+ */
+async function append(
+  appender: Appender,
+  known: Map<string, SeriesHandle>,
+  series: readonly SeriesColumns[],
+  deleted: DeletedTimes,
+  lateMs: number,
+): Promise<void> {
+  const length = series.reduce(
+    (sum, { times, histograms }) => sum + times.length - (histograms?.filter((one) => one !== null).length ?? 0),
+    0,
+  )
+  const handles = new Uint32Array(length)
+  const values = new Float64Array(length)
+  const times = new Float64Array(length)
+  const startTimes = series.some((one) => one.startTimes !== undefined) ? new Float64Array(length) : null
+  const histograms: HistogramSample[] = []
+  let at = 0
+  for (const one of series) {
+    const key = labelsKey(one.labels)
+    let handle = known.get(key)
+    if (handle === undefined) known.set(key, (handle = appender.open(one.labels)))
+    const ranges = deleted(one.labels)
+    for (let i = 0; i < one.times.length; i++) {
+      const histogram = one.histograms?.[i] ?? null
+      const timeMs = one.times[i]!
+      if (includes(ranges, timeMs)) continue
+      const startTimeMs = one.startTimes?.[i] ?? 0
+      if (histogram !== null) histograms.push({ handle, timeMs, histogram, startTimeMs })
+      else {
+        if (startTimes !== null) startTimes[at] = startTimeMs
+        handles[at] = handle
+        times[at] = timeMs
+        values[at++] = one.values[i]!
+      }
+    }
+  }
+  await appender.append({ length: at, handles, values, times, timeMs: 0, startTimes, histograms, lateMs })
+}
+
+function includes(ranges: ReturnType<DeletedTimes>, timeMs: number): boolean {
+  for (const { startMs, endMs } of ranges) if (startMs <= timeMs && timeMs <= endMs) return true
+  return false
+}

@@ -1,0 +1,260 @@
+// Downloads files from other nodes at a limited rate, mainly those of a replica. The source node offers them as a transfer: a list of files
+// that stay readable until the transfer is released (peer-responder.ts). A replica's files go to a staging directory and are then moved
+// into place, the shard's directory last. After an interruption, files that are already complete there are not fetched again.
+//
+//   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
+import { PromhiveError } from '../../base/errors.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { blockNames, isDamaged, setAsideBlock } from '../../tsdb/block/directory.ts'
+import type { CopiedFile, FileTransfer, ShardTransfer } from '../../../protocols/bus/peer-message.ts'
+import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/shared/shard-files.ts'
+import type { Peers } from '../peers/peers.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import { loadManifest, readManifest, type Manifest } from '../../storage/shared/manifest-file.ts'
+import { overlaps, spanOf } from '../../storage/shared/losses.ts'
+import { readMeta } from '../../tsdb/block/meta.ts'
+import { claimBlocks } from '../repair/block-origins.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { mergeTombstones } from '../older-releases/foreign-tombstones.ts'
+
+export type ReplicaFetcherDependencies = Readonly<{
+  peers: Peers
+  disk: Disk
+  clock: Clock
+  dataDirectory: string
+  hive: string
+  bytesPerSecond: number
+  /** Whether replicas import their series from foreign blocks, so that these need not be copied. */
+  importsBlocks: () => boolean
+  workers: StorageWorkers
+}>
+
+const partBytes = 4 << 20
+const deadlineMs = 30_000
+/** The size of a file `tombstones` with only its header and checksum. */
+const emptyTombstonesBytes = 9
+
+export class ReplicaFetcher {
+  readonly #deps: ReplicaFetcherDependencies
+  /** The monotonic time at which the bytes fetched so far would have arrived at the permitted rate. */
+  #paidMs = 0
+  /** By shard: the progress of the running download, in bytes. */
+  readonly progress = new Map<number, { fetched: number; all: number }>()
+
+  constructor(deps: ReplicaFetcherDependencies) {
+    this.#deps = deps
+  }
+
+  /**
+   * Downloads the replica of a shard from node `from`, and resolves when its files are in place. The caller must then open the replica,
+   * call `release` to end the transfer, and check that the files and the log together reach `until`, the last offset of the source's
+   * replica.
+   * @param clear drops this node's old replica of the shard. It is called after the download, before the new files are moved into place.
+   * @param reusesBlocks whether local blocks may be used instead of downloading those of the same names. Pass false for a partial replica,
+   * whose blocks may lack samples.
+   */
+  async make(
+    shard: ShardId,
+    from: NodeId,
+    clear: () => Promise<void>,
+    reusesBlocks = true,
+  ): Promise<{ release: () => Promise<void>; until: Offset }> {
+    const { peers, disk, dataDirectory } = this.#deps
+    const directory = `${dataDirectory}/promhive/incoming/${shard}`
+    const request = { kind: 'copy', shard, withManifest: true } as const
+    const { copy: transferId, files: all, until } = (await peers.request(from, request, deadlineMs)) as ShardTransfer
+    const offered = [...Map.groupBy(all, ({ name }) => blockOf(name))]
+    const pathOf = (block: string): string => `${dataDirectory}/${block}`
+    const isIntact = (block: string): boolean => block !== '' && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block))
+    const intact = new Set(offered.map(([block]) => block).filter(isIntact))
+    // A foreign block belongs to all shards, so it may be here already.
+    const foreign = offered.filter(([block]) => intact.has(block) && !isBlockOf(disk, pathOf(block), shard))
+    const release = async (): Promise<void> =>
+      void (await peers.request(from, { kind: 'release', copy: transferId }, deadlineMs).catch(() => {}))
+    const progress = { fetched: 0, all: 0 }
+    this.progress.set(shard, progress)
+    try {
+      makeDurableDirectory(disk, `${directory}/shard/chunks`)
+      makeDurableDirectory(disk, `${directory}/blocks`)
+      const manifest = await this.#manifest(directory, transferId, all, from)
+      const isNeeded = (block: string): boolean =>
+        block === '' || manifest === null || !this.#deps.importsBlocks() || manifest.blocks.some(({ ulid }) => ulid === block)
+      const blocks = offered.filter((one) => !foreign.includes(one) && isNeeded(one[0]))
+      const files = blocks.flatMap(([, own]) => own)
+      progress.all = files.reduce((sum, { bytes }) => sum + bytes, 0)
+      const wanted = new Set(files.map(({ name }) => `${directory}/${name}`))
+      // Remove staged blocks that the source no longer has. Even an empty directory would be moved into place as if it were a block.
+      for (const block of disk.list(`${directory}/blocks`))
+        if (!blocks.some(([name]) => name === block)) disk.remove(`${directory}/blocks/${block}`)
+      for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
+      for (const [block, own] of blocks) if (reusesBlocks && intact.has(block)) this.#reuse(directory, own)
+      for (const file of files) await this.#file(directory, transferId, file, from, progress)
+      const tombstones = foreign.flatMap(([, own]) => own).filter((file) => !isIdentifiedBySize(file))
+      disk.remove(`${directory}/deletions`)
+      await this.fetchGiven(from, { copy: transferId, files: tombstones }, `${directory}/deletions`)
+      await mergeTombstones(this.#deps, `${directory}/deletions`)
+      claimBlocks(disk, `${directory}/blocks`, this.#deps.hive)
+      const deletionsIn = (path: string): number => loadManifest(disk, path).deletedUntil
+      const hasAllDeletions = deletionsIn(shardDirectory(dataDirectory, shard)) === deletionsIn(`${directory}/shard`)
+      await clear()
+      if (manifest !== null) this.#rescue(shard, directory, manifest, reusesBlocks && hasAllDeletions)
+      this.#place(shard, directory)
+      return { release, until }
+    } catch (thrown) {
+      await release()
+      throw thrown
+    } finally {
+      this.progress.delete(shard)
+    }
+  }
+
+  /** Null if the source runs an older release. */
+  async #manifest(directory: string, transferId: string, files: readonly CopiedFile[], from: NodeId): Promise<Manifest | null> {
+    const file = files.find(({ name }) => name === 'shard/manifest')
+    if (file === undefined) return null
+    await this.#file(directory, transferId, file, from, { fetched: 0 })
+    return readManifest(this.#deps.disk, `${directory}/shard`)
+  }
+
+  /**
+   * Keeps the blocks of the old replica for whose times the new one has a loss, because they may be the only intact copy. They join the new
+   * replica if `isUsable`, and are otherwise set aside.
+   */
+  #rescue(shard: ShardId, directory: string, { losses }: Manifest, isUsable: boolean): void {
+    const { disk, dataDirectory } = this.#deps
+    for (const name of losses.length === 0 ? [] : blockNames(disk, dataDirectory)) {
+      const path = `${dataDirectory}/${name}`
+      if (!isBlockOf(disk, path, shard, this.#deps.hive) || isDamaged(disk, path)) continue
+      const span = spanOf(readMeta(disk, path))
+      if (!losses.some((loss) => loss.isImport !== true && overlaps(loss, span))) continue
+      const target = isUsable ? `${directory}/blocks/${name}` : `${dataDirectory}/outdated-${name}`
+      // The source's block of this name is intact.
+      if (isUsable && disk.exists(target) && !losses.some(({ block }) => block === name)) continue
+      disk.remove(target)
+      disk.rename(path, target)
+    }
+  }
+
+  /**
+   * Stages a block without downloading it, by hard links to the same block of this node's old replica. This is done before any download,
+   * because the old replica is still running and may remove the block in a compaction.
+   */
+  #reuse(directory: string, files: readonly CopiedFile[]): void {
+    const { disk, dataDirectory } = this.#deps
+    const pathOf = (name: string): string => `${dataDirectory}/${name.slice('blocks/'.length)}`
+    try {
+      // Replicas that followed different logs may have different blocks under the same name, so compare the file sizes.
+      if (!files.every(({ name, bytes }) => disk.stat(pathOf(name)).sizeBytes === bytes)) return
+      for (const { name } of files) {
+        const folder = `${directory}/${name.slice(0, name.lastIndexOf('/'))}`
+        makeDurableDirectory(disk, folder)
+        if (!disk.exists(`${directory}/${name}`)) disk.link(pathOf(name), `${directory}/${name}`)
+        disk.syncDirectory(folder)
+      }
+    } catch (thrown) {
+      // The block is not here, or has just been removed. The caller downloads the files that were not linked.
+      if (!(thrown instanceof PromhiveError)) throw thrown
+    }
+  }
+
+  /** Downloads the files of a transfer into `directory`, and leaves them there. The caller requests and releases the transfer. */
+  async fetchGiven(from: NodeId, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
+    for (const file of files) await this.#file(directory, transferId, file, from, { fetched: 0 })
+  }
+
+  async #file(
+    directory: string,
+    transferId: string,
+    { name, bytes }: CopiedFile,
+    from: NodeId,
+    progress: { fetched: number },
+  ): Promise<void> {
+    const { peers, disk } = this.#deps
+    const path = `${directory}/${name}`
+    if (disk.exists(path) && disk.stat(path).sizeBytes === bytes && isIdentifiedBySize({ name, bytes })) {
+      progress.fetched += bytes
+      return
+    }
+    const folder = path.slice(0, path.lastIndexOf('/'))
+    makeDurableDirectory(disk, folder)
+    const file = disk.open(`${path}.part`, 'create')
+    try {
+      for (let position = 0; position < bytes;) {
+        const part = (await peers.request(
+          from,
+          { kind: 'read', copy: transferId, name, position, bytesMax: partBytes },
+          deadlineMs,
+        )) as Uint8Array
+        if (part.length === 0) throw new PromhiveError('UNAVAILABLE', `cannot fetch ${name}: it ends after ${position} of ${bytes} bytes`)
+        file.write(part, position)
+        position += part.length
+        progress.fetched += part.length
+        await this.#pace(part.length)
+      }
+      await file.sync()
+    } finally {
+      file.close()
+    }
+    disk.rename(`${path}.part`, path)
+    disk.syncDirectory(folder)
+  }
+
+  /** Waits as long as it takes to stay within `bytesPerSecond`. */
+  async #pace(bytes: number): Promise<void> {
+    const { clock, bytesPerSecond } = this.#deps
+    const now = clock.monotonicMs()
+    this.#paidMs = Math.max(now, this.#paidMs) + (bytes / bytesPerSecond) * 1000
+    if (this.#paidMs - now > 10) await clock.sleep(this.#paidMs - now)
+  }
+
+  /** Removes the files that an earlier replica of a shard may have left, including its blocks. */
+  clear(shard: ShardId): void {
+    removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard, this.#deps.hive)
+  }
+
+  #place(shard: ShardId, directory: string): void {
+    const { disk, dataDirectory } = this.#deps
+    this.clear(shard)
+    this.placeBlocks(directory)
+    const own = shardDirectory(dataDirectory, shard)
+    makeDurableDirectory(disk, `${dataDirectory}/promhive/shards`)
+    disk.rename(`${directory}/shard`, own)
+    disk.syncDirectory(`${dataDirectory}/promhive/shards`)
+    disk.remove(directory)
+  }
+
+  /** Moves downloaded blocks into the data directory. */
+  placeBlocks(directory: string): void {
+    const { disk, dataDirectory } = this.#deps
+    for (const name of disk.list(`${directory}/blocks`)) {
+      const path = `${dataDirectory}/${name}`
+      if (disk.exists(path) && isDamaged(disk, path)) setAsideBlock(disk, dataDirectory, name)
+      // A foreign block belongs to all shards, so the transfer of another shard may have placed it already.
+      if (!disk.exists(path)) disk.rename(`${directory}/blocks/${name}`, path)
+    }
+    disk.syncDirectory(dataDirectory)
+  }
+}
+
+/** The name of the block that a file belongs to, or '' for a file in the shard's directory. */
+function blockOf(name: string): string {
+  return name.startsWith('blocks/') ? name.split('/')[1]! : ''
+}
+
+/** Whether a file with the same name and size has the same content. A deletion rewrites some files, often without changing their size. */
+function isIdentifiedBySize({ name, bytes }: CopiedFile): boolean {
+  return name.endsWith('/tombstones') ? bytes <= emptyTombstonesBytes : !/\/(deletions|manifest)$/.test(name)
+}
+
+/** The files below a folder of a transfer's directory, with the names by which other nodes fetch them. */
+export function transferredFiles(disk: Disk, directory: string, folder = directory): CopiedFile[] {
+  return filesBelow(disk, folder).map((path) => ({ name: path.slice(directory.length + 1), bytes: disk.stat(path).sizeBytes }))
+}
+
+export function filesBelow(disk: Disk, directory: string): string[] {
+  return disk.list(directory).flatMap((name) => {
+    const path = `${directory}/${name}`
+    return disk.stat(path).isDirectory ? filesBelow(disk, path) : [path]
+  })
+}

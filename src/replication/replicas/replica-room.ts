@@ -1,0 +1,83 @@
+// Keeps a node from copying a replica for which it has no memory or disk space. When a node is lost, the remaining nodes take over its
+// replicas. If they are already full, they would run out of memory and fail too, or delete history. So the shards stay at fewer replicas
+// until there is room or the lost node returns.
+import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { ShardId } from '../../model/ids.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { slowRetryMs } from '../../../actors/membership/timers.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import type { DiskRoom } from '../disk/disk-room.ts'
+
+export type ReplicaRoomDependencies = Readonly<{
+  workers: StorageWorkers
+  membership: Membership
+  diskRoom: Pick<DiskRoom, 'admits'>
+  clock: Clock
+  logger: Logger
+}>
+
+/** New replicas that exceed the head's memory budget are still admitted if they fit in this fraction of the measured free memory. */
+const freeShare = 1 / 4
+const warnEveryMs = 60_000
+
+export class ReplicaRoom {
+  readonly #deps: ReplicaRoomDependencies
+  readonly #retry: () => void
+  readonly #waiting = new Set<ShardId>()
+  #warnedMs = -Infinity
+
+  /** @param retry called some time after a replica was not admitted. */
+  constructor(deps: ReplicaRoomDependencies, retry: () => void) {
+    this.#deps = deps
+    this.#retry = retry
+  }
+
+  /**
+   * Whether this node has the room to begin copying a shard. After a refusal, the shard is refused until `retry` is called.
+   * @param copying this node's replicas that are being built or dropped. Each counts as one more replica to fit in.
+   */
+  admits(shard: ShardId, copying: readonly ShardId[]): boolean {
+    if (this.#waiting.has(shard)) return false
+    const { workers, membership, diskRoom, clock, logger } = this.#deps
+    const { table, number } = membership
+    const bytesMax = nodeOf(table, number)?.headBytes || Infinity
+    const held = table.rows.filter((_, its) => workers.holds(its)).length
+    // All shards are about equally large, so each new replica is estimated at the average size of those that this node has.
+    const addedBytes = (workers.headBytes / Math.max(1, held)) * (copying.length + 1)
+    const hasMemory = workers.headBytes + addedBytes <= bytesMax || addedBytes <= workers.freeBytes() * freeShare
+    if (hasMemory && diskRoom.admits([shard, ...copying])) return true
+    if (clock.monotonicMs() - this.#warnedMs >= warnEveryMs) {
+      this.#warnedMs = clock.monotonicMs()
+      if (hasMemory) logger.warn({ shard }, 'The disk or the retention size leaves no room for another replica: add a node, or space')
+      else
+        logger.warn({ shard, head_bytes: workers.headBytes }, 'The memory limit leaves no room for another replica: add a node, or memory')
+    }
+    // The planner knows the disk space, and looks for another node if this one withdraws. It does not know the free memory.
+    void this.#wait(shard, hasMemory ? 0 : table.copies)
+    return false
+  }
+
+  async #wait(shard: ShardId, inSyncMin: number): Promise<void> {
+    const { membership, clock } = this.#deps
+    this.#waiting.add(shard)
+    // If the shard has enough in-sync replicas, this node withdraws as its learner. A waiting learner would keep the planner from balancing
+    // replicas, and lower the series limits, because `shardHeadBytes` divides a node's memory among all replicas that it has or learns. If
+    // the table cannot be changed now, the next refusal tries again.
+    if (this.#withdrawn(membership.table.rows[shard]!, inSyncMin) !== null)
+      await membership.changeLogs?.(shard, (row) => this.#withdrawn(row, inSyncMin)).catch(() => {})
+    await clock.sleep(slowRetryMs)
+    this.#waiting.delete(shard)
+    this.#retry()
+  }
+
+  /** Returns the row without this node as a learner; null if it is not one, or if the shard has too few live in-sync replicas. */
+  #withdrawn(row: TableRow, inSyncMin: number): TableRow | null {
+    const { membership } = this.#deps
+    const { table, number } = membership
+    const inSync = row.ready.filter((node) => membership.isAlive(node) && nodeOf(table, node)?.state === 'member')
+    if (row.ready.length === 0 || inSync.length < inSyncMin || !row.learning.includes(number)) return null
+    return { ...row, learning: row.learning.filter((node) => node !== number) }
+  }
+}

@@ -1,0 +1,424 @@
+// Reconciles this node's replicas with the hive's table. On every change, it compares the node's role in each shard with the replica that
+// it holds, and does the work that replica-machine.ts selects: create a replica from another node's files, build a partial one from the
+// log, replace an outdated one, or drop one that is no longer assigned. Failed work is retried.
+//
+// When NATS loses a shard's log, a new log continues from one replica (log-changes.ts). The newest log in the table is the current log. A
+// replica is outdated if it cannot follow that log, because their records differ or the log was trimmed past the replica. Before it is
+// replaced, it writes the samples that only it has to the current log.
+import { logOf, totalOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { firstModulusOf, modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { owes, divergenceOf, withBrought, withReturned } from '../../../cluster/placement/later-logs.ts'
+import type { SharedLog } from '../../../cluster/ports.ts'
+import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
+import { LifeCycle } from '../../../actors/runtime/life-cycle.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import type { ReplicaFetcher } from './replica-fetcher.ts'
+import type { DiskRoom } from '../disk/disk-room.ts'
+import type { HandedOver } from './hand-over.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+import { endsAtBase, sharedUntil } from './log-changes.ts'
+import type { Peers } from '../peers/peers.ts'
+import { replicaMachine, type Held, type Role } from './replica-machine.ts'
+import { ReplicaRoom } from './replica-room.ts'
+import { busyPollMs, requestDeadlineMs, retryMs, slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import { assert } from '../../base/assert.ts'
+
+export type ShardReplicasDependencies = Readonly<{
+  workers: StorageWorkers
+  membership: Membership
+  hiveLog: HiveLog
+  log: SharedLog
+  fetcher: ReplicaFetcher
+  diskRoom: Pick<DiskRoom, 'admits' | 'keeps'>
+  /** Appends the samples that a replica received after an offset to the current log. */
+  handOver: (shard: ShardId, offset: Offset, isWanted: () => boolean) => Promise<HandedOver>
+  /** Whether a replica that ends at this offset was restored from a snapshot and may lack later records that it had once applied. */
+  isTorn: (shard: ShardId, offset: Offset) => boolean
+  peers: Pick<Peers, 'request'>
+  clock: Clock
+  logger: Logger
+}>
+
+type Replica = {
+  readonly life: LifeCycle<typeof replicaMachine>
+  /** Counts attempts to create, replace or drop the replica, so that a query can detect that one began while it was reading. */
+  moves: number
+  isOutdated: boolean
+  /** A call of `#report` is in progress. */
+  isReporting: boolean
+}
+
+type Work = Exclude<Replica['life']['state'], 'idle'>
+
+/** No replica begins to be copied or replaced while this many are being created, replaced or dropped. */
+const transfersAtOnceMax = 2
+
+export class ShardReplicas {
+  readonly #deps: ShardReplicasDependencies
+  readonly #replicas: Replica[] = []
+  readonly #unwatch: () => void
+  readonly #room: ReplicaRoom
+  #stopped = false
+
+  constructor(deps: ShardReplicasDependencies) {
+    this.#deps = deps
+    this.#unwatch = deps.membership.onChange(this.#poll)
+    this.#room = new ReplicaRoom(deps, this.#poll)
+    this.#poll()
+  }
+
+  /** The state of a shard's replica. It is created on first use, because splits add shards. */
+  #of(shard: ShardId): Replica {
+    while (this.#replicas.length <= shard)
+      this.#replicas.push({ life: new LifeCycle(replicaMachine), moves: 0, isOutdated: false, isReporting: false })
+    return this.#replicas[shard]!
+  }
+
+  /** Status of the shard replicas that this node has or is making. */
+  status(): readonly ReplicaStatus[] {
+    const { membership, workers, log, fetcher } = this.#deps
+    return membership.table.rows.flatMap(({ ready, learning, partial = [] }, shard) => {
+      if (![...ready, ...learning, ...partial].includes(membership.number)) return []
+      const { fetched: bytesFetched, all: bytesAll } = fetcher.progress.get(shard) ?? { fetched: 0, all: 0 }
+      const behind = workers.holds(shard) ? Math.max(0, log.end(shard) - workers.receivedTo(shard)) : 0
+      const isDamaged = workers.losses.uncovered.some((loss) => loss.shard === shard && loss.isImport !== true)
+      return [{ node: membership.number, shard, behind, bytesFetched, bytesAll, isDamaged }]
+    })
+  }
+
+  /** Whether this node has a replica that follows the shard's current log. */
+  followsLog(shard: ShardId): boolean {
+    const { membership, workers } = this.#deps
+    const row = membership.table.rows[shard]
+    return row !== undefined && workers.holds(shard) && workers.positionOf(shard)?.log === logOf(row)
+  }
+
+  /** Whether this node has a replica that follows the shard's current log and has the modulus that the table gives to the shard. */
+  isInUse(shard: ShardId): boolean {
+    const { table } = this.#deps.membership
+    if (!this.followsLog(shard)) return false
+    return this.#deps.workers.modulusOf(shard) === modulusOf(shard, table.rows.length)
+  }
+
+  /** Whether a split is about to create or change this node's replica of a shard, so that a query should wait for it instead of failing. */
+  isSplitting(shard: ShardId): boolean {
+    const { membership, workers } = this.#deps
+    const { rows, split } = membership.table
+    if (split === undefined || this.isInUse(shard) || this.#of(shard).isOutdated) return false
+    if (!workers.holds(shard)) return workers.awaitsSplit(shard)
+    const isNew = shard >= rows.length || rows[shard]!.logs?.at(-1)?.splitMs !== undefined
+    return isNew || this.followsLog(shard)
+  }
+
+  /** Whether the replica ends exactly where the shard's new log continues. It will soon switch to that log, so a query may wait for it. */
+  isSwitching(shard: ShardId): boolean {
+    const { membership, workers } = this.#deps
+    const row = membership.table.rows[shard]
+    const position = workers.holds(shard) ? workers.positionOf(shard) : null
+    return row !== undefined && position !== null && !this.#of(shard).isOutdated && endsAtBase(row, position)
+  }
+
+  /**
+   * The state of this node's replica of the shard from which `child` splits off. `split`: it has split, and follows the current log.
+   * `outdated`: it is gone, or has split and is being replaced. `waiting`: it has yet to split or to follow the current log.
+   */
+  parentOf(child: ShardId): 'split' | 'outdated' | 'waiting' {
+    const { workers } = this.#deps
+    const parent = parentOf(child)
+    if (!workers.holds(parent)) return 'outdated'
+    if ((workers.modulusOf(parent) ?? 0) < firstModulusOf(child)) return 'waiting'
+    if (this.#of(parent).isOutdated) return 'outdated'
+    return this.followsLog(parent) ? 'split' : 'waiting'
+  }
+
+  /** Whether a replica is being created, replaced or dropped, and cannot serve queries. */
+  isMoving(shard: ShardId): boolean {
+    return this.#of(shard).life.hasTag('moving')
+  }
+
+  /** How often this node has started to create, replace or drop its replica of a shard. A query compares it before and after reading. */
+  movesOf(shard: ShardId): number {
+    return this.#of(shard).moves
+  }
+
+  #roleIn({ ready, learning, partial = [] }: TableRow, held: Held): Role {
+    const { membership } = this.#deps
+    const { number } = membership
+    if (ready.includes(number)) return 'ready'
+    // A node that is listed both as a learner and for a partial replica builds the partial one first, because a learner needs a live node
+    // to copy from. It stays a learner if it holds an outdated replica or one of a replaced log, which may be the most complete one left.
+    if (learning.includes(number) && (!partial.includes(number) || held === 'outdated' || held === 'former')) return 'learning'
+    if (!partial.includes(number)) return 'none'
+    return ready.some((node) => membership.isAlive(node)) ? 'spare' : 'partial'
+  }
+
+  #held(shard: ShardId): Held {
+    if (!this.#deps.workers.holds(shard)) return 'nothing'
+    if (this.#of(shard).isOutdated) return 'outdated'
+    return this.isInUse(shard) ? 'current' : 'former'
+  }
+
+  /** Starts the work that the table requires. */
+  readonly #poll = (): void => {
+    const { membership } = this.#deps
+    if (this.#stopped) return
+    membership.table.rows.forEach((row, shard) => {
+      if (this.#waitsForSplit(shard)) return
+      // A diverged replica may follow the current log, but has older samples that the other replicas lack. It is replaced only if there is
+      // an in-sync replica to copy from. If two have diverged, the node with the higher number replaces its own first, so that one remains.
+      const isDiverged = divergenceOf(row, membership.number) !== null && this.isInUse(shard)
+      const isSource = (node: NodeId): boolean => node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
+      if (isDiverged && row.ready.some(isSource)) this.#of(shard).isOutdated = true
+      const held = this.#held(shard)
+      if (owes(row, membership.number) && !isDiverged && (held === 'nothing' || this.isInUse(shard))) this.#report(shard)
+      if (this.isMoving(shard)) return
+      const { life } = this.#of(shard)
+      const role = this.#roleIn(row, held)
+      // In a large hive, a node has nothing to do with most shards, so skip the work below for these.
+      if (role === 'none' && held === 'nothing') return
+      const moving = [...this.#replicas.keys()].filter((other) => this.isMoving(other))
+      const isNew = role === 'learning' && held === 'nothing'
+      const mayCopy = moving.length < transfersAtOnceMax && (!isNew || this.#room.admits(shard, moving))
+      if (life.send({ type: 'reconcile', role, held, mayCopy })) this.#enter(shard, life.state as Work)
+    })
+  }
+
+  /**
+   * Whether a split holds up all work on a shard: its replica is splitting, or has split but the table does not list the child yet, or is
+   * missing but need not be copied, because the split of a local replica will create it.
+   */
+  #waitsForSplit(shard: ShardId): boolean {
+    const { membership, workers } = this.#deps
+    if (!workers.holds(shard)) return workers.awaitsSplit(shard)
+    const listed = modulusOf(shard, membership.table.rows.length)
+    const modulus = workers.modulusOf(shard)
+    return modulus === null || (modulus > listed && workers.holds(shard + listed))
+  }
+
+  /** Starts the work of a state. After a failure, waits `slowRetryMs` before checking the table again. */
+  #enter(shard: ShardId, state: Work): void {
+    const { workers, clock, logger } = this.#deps
+    const replica = this.#of(shard)
+    if (this.isMoving(shard)) replica.moves++
+    this.#work(shard, state)
+      .catch(async (thrown: unknown) => {
+        if (this.#stopped) return
+        if (state !== 'yielding') logger.warn({ shard, err: messageOf(thrown) }, 'Cannot create or drop a replica of a shard now: retrying')
+        await clock.sleep(slowRetryMs)
+      })
+      .finally(() => {
+        // Other work can interrupt `yielding`. That work then sends `done` itself.
+        if (replica.life.state !== state) return
+        if (!workers.holds(shard)) replica.isOutdated = false
+        replica.life.send({ type: 'done' })
+        this.#poll()
+      })
+  }
+
+  #work(shard: ShardId, state: Work): Promise<void> {
+    switch (state) {
+      case 'copying':
+        return this.#copy(shard)
+      case 'renewing':
+        return this.#renew(shard)
+      case 'demoting':
+        return this.#deps.membership.demote(shard)
+      case 'startingPartial':
+        return this.#startPartial(shard)
+      case 'yielding':
+        return this.#dropPartial(shard)
+      case 'dropping':
+        return this.#dropSpare(shard)
+    }
+  }
+
+  /** Creates a partial replica from the records that the log still contains, because no node with an in-sync replica is alive. */
+  async #startPartial(shard: ShardId): Promise<void> {
+    const { membership, workers, fetcher, hiveLog, logger } = this.#deps
+    await hiveLog.refresh(shard)
+    if (this.#stopped || membership.table.rows[shard]!.partial?.includes(membership.number) !== true) return
+    fetcher.clear(shard)
+    const { rows } = membership.table
+    await workers.hold(shard, logOf(rows[shard]!), modulusOf(shard, rows.length))
+    logger.warn(
+      { shard },
+      'All nodes with an in-sync replica of a shard are unavailable: this node has created a partial replica from the log',
+    )
+  }
+
+  /** Removes the partial replica from the table if an in-sync one has caught up and responds. The state `dropping` then deletes it. */
+  async #dropPartial(shard: ShardId): Promise<void> {
+    const { membership, clock, logger } = this.#deps
+    if (!(await this.#isInSyncElsewhere(shard))) return clock.sleep(slowRetryMs)
+    logger.info({ shard }, 'A node with an in-sync replica of a shard responds again')
+    await membership.dropPartial(shard)
+  }
+
+  /**
+   * After the loss of a log, the table lists the nodes that may have samples which the new log lacks, and queries report a gap while any is
+   * listed. This takes the node off that list, once the records that it had to resend have been applied.
+   */
+  #report(shard: ShardId): void {
+    const replica = this.#of(shard)
+    if (replica.isReporting) return
+    replica.isReporting = true
+    const { membership, hiveLog, clock } = this.#deps
+    const hasResent = (row: TableRow): boolean => hiveLog.hasResent(shard, logOf(row))
+    const reported = hasResent(membership.table.rows[shard]!)
+      ? membership.changeLogs!(shard, (row) => (hasResent(row) ? withBrought(row, membership.number) : null))
+      : clock.sleep(retryMs)
+    reported
+      .catch(() => clock.sleep(slowRetryMs))
+      .finally(() => {
+        replica.isReporting = false
+        this.#poll()
+      })
+  }
+
+  /** Whether a live node's in-sync replica has reached the end of the log, and all records of the local replica. */
+  async #isInSyncElsewhere(shard: ShardId): Promise<boolean> {
+    const { membership, peers, hiveLog, workers } = this.#deps
+    const { end } = await hiveLog.refresh(shard)
+    // NATS reports a lost log as empty, so the local replica may be further ahead.
+    const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
+    const about = { shards: [shard], total: totalOf(membership.table), offsets: [offset], isLookedUp: false, isPatient: false }
+    for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
+      const request = { kind: 'ask', operation: operations.status.name, question: null, ...about } as const
+      const response = await peers.request(node, request, requestDeadlineMs).catch(() => null)
+      if (response !== null) return true
+    }
+    return false
+  }
+
+  async #copy(shard: ShardId): Promise<void> {
+    const { membership, workers, fetcher, log, clock, logger } = this.#deps
+    // Wait out a partition, during which the new replica could not catch up with the log.
+    while (membership.isPartitioned && !this.#stopped) await clock.sleep(slowRetryMs)
+    if (this.#stopped || !membership.table.rows[shard]!.learning.includes(membership.number)) return
+    const startMs = clock.monotonicMs()
+    const replica = this.#of(shard)
+    const { isOutdated } = replica
+    const isPartial = workers.holds(shard) && (await workers.requestAbout([shard], operations.lacking, null)).flat().length > 0
+    const isNew = !workers.holds(shard) || isPartial
+    let until = 0
+    if (isNew || isOutdated) {
+      const sources = membership.table.rows[shard]!.ready.filter((node) => node !== membership.number && membership.isAlive(node))
+      // A source needs some disk space to prepare the transfer.
+      const from = sources.find((node) => !diskSpaceOf(membership).isFull(node)) ?? sources[0]
+      if (from === undefined) throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
+      const clear = async (): Promise<void> => {
+        if (isOutdated) await this.#drop(shard, !isPartial)
+        else if (isPartial) await this.#dropSpare(shard)
+        replica.isOutdated = false
+      }
+      // The source must know of its damage before its files replace ones that may be intact.
+      if (isOutdated) await this.#deps.peers.request(from, { kind: 'scrub', shard }, transferDeadlineMs)
+      const made = await fetcher.make(shard, from, clear, !isPartial)
+      try {
+        // `hold` opens the replica and waits until it has caught up with the known end of the log, so update that end first.
+        await log.refresh(shard)
+        await workers.hold(shard)
+      } finally {
+        await made.release()
+      }
+      until = made.until
+    } else await this.#catchUp(shard)
+    // If the log was replaced or the shard has split since the copy began, this replica must not become an in-sync one.
+    if (!this.isInUse(shard) || replica.isOutdated) return
+    // The source node had received the log up to `until`. Its files may end earlier, and NATS may have lost the records in between. A
+    // replica without these records must not become in-sync, because the source could then drop the only replica that has them.
+    if (workers.receivedTo(shard) < until) {
+      await this.#drop(shard, true)
+      throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })
+    }
+    if (isNew && !(await this.#deps.diskRoom.keeps(shard)) && (await this.#isInSyncElsewhere(shard))) {
+      await this.#dropSpare(shard)
+      throw new PromhiveError('STORAGE_FULL', `the replica of shard ${shard} does not fit within the retention size`, { shard })
+    }
+    await membership.promote(shard)
+    logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'This node has a replica of a shard')
+  }
+
+  /**
+   * Waits until an existing replica has reached the end of the log, or is no longer `current` (replica-machine.ts). It must not become
+   * in-sync before it has caught up, because other nodes may then drop their replicas.
+   */
+  async #catchUp(shard: ShardId): Promise<void> {
+    const { workers, hiveLog, clock } = this.#deps
+    const { end } = await hiveLog.refresh(shard)
+    for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += busyPollMs) {
+      if (this.#held(shard) !== 'current') return
+      if (waitedMs > requestDeadlineMs)
+        throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is still catching up`, { shard })
+      await clock.sleep(busyPollMs)
+    }
+  }
+
+  /** Marks a replica as outdated, which schedules its replacement: the log was trimmed past it, or a new log has other records. */
+  renew(shard: ShardId): void {
+    this.#of(shard).isOutdated = true
+    this.#poll()
+  }
+
+  async #renew(shard: ShardId): Promise<void> {
+    const { membership, workers, handOver, logger } = this.#deps
+    while (membership.isPartitioned && !this.#stopped) await this.#deps.clock.sleep(slowRetryMs)
+    await membership.demote(shard)
+    const position = workers.positionOf(shard)
+    if (position === null) throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is not open yet`, { shard })
+    const diverged = divergenceOf(membership.table.rows[shard]!, membership.number)
+    const offset = Math.min(sharedUntil(membership.table.rows[shard]!, position), diverged?.from ?? Infinity)
+    if (offset < position.offset) {
+      const { samples, fromMs, toMs: newestMs } = await handOver(shard, offset, () => !this.#stopped && workers.holds(shard))
+      if (this.#stopped) return
+      const had = { offset: position.offset, newestMs, isTorn: this.#deps.isTorn(shard, position.offset) }
+      await membership.changeLogs!(shard, (row) => withReturned(row, position.log, had))
+      if (diverged !== null) await membership.changeLogs!(shard, (row) => withReturned(row, diverged.log, { ...had, offset: diverged.to }))
+      const from = new Date(Math.max(0, Math.min(fromMs, 8.64e15))).toISOString()
+      logger.info({ shard, samples, from }, 'Samples that only this replica of a shard had are in the log of the hive now')
+    }
+    await membership.changeLogs!(shard, (row) => withBrought(row, membership.number))
+    const { ready, learning } = membership.table.rows[shard]!
+    if ([...ready, ...learning].includes(membership.number)) return this.#copy(shard)
+    await this.#drop(shard, false)
+  }
+
+  /** Drops a partial or unassigned replica, but only if the log has all its records: otherwise it may hold the only copy of some. */
+  async #dropSpare(shard: ShardId): Promise<void> {
+    const { workers, hiveLog } = this.#deps
+    const { end } = await hiveLog.refresh(shard)
+    if (end < workers.receivedTo(shard) || !this.isInUse(shard))
+      throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that this node has`, { shard })
+    await this.#drop(shard, false)
+  }
+
+  async #drop(shard: ShardId, keepsBlocks: boolean): Promise<void> {
+    const { membership, workers, hiveLog, logger } = this.#deps
+    const { ready } = membership.table.rows[shard]!
+    assert(keepsBlocks || ready.length !== 1 || ready[0] !== membership.number, `the last in-sync replica of shard ${shard} is dropped`)
+    await workers.drop(shard, keepsBlocks)
+    hiveLog.forget(shard)
+    logger.info({ shard }, keepsBlocks ? 'The replica of a shard is replaced by a new one' : 'The replica of a shard is dropped: other nodes have it') // prettier-ignore
+  }
+
+  /** The number of this node's replicas that must be replaced. */
+  get outdated(): number {
+    return this.#replicas.filter(({ isOutdated }) => isOutdated).length
+  }
+
+  /** Called when a replica has switched to the current log, or has split. Starts work that was waiting for this. */
+  joined(): void {
+    this.#poll()
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#unwatch()
+  }
+}

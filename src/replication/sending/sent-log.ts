@@ -1,0 +1,181 @@
+// The log of one shard as remote write reads it. The newest records that the local replica receives are cached in memory, so only a sender
+// with a backlog reads from NATS.
+//
+// If NATS loses the log, a new one replaces it at much higher offsets. Unsent records of the lost log then come from the cache if it has
+// them all, and are otherwise rebuilt from the samples that the replica has stored (stored-records.ts). The new log may
+// continue from another node's replica, which has more records than the local one. Then reading pauses until the local one is replaced.
+import type { LogRecord, SharedLog } from '../../../cluster/ports.ts'
+import { readFailureOf } from '../../../cluster/read-failure.ts'
+import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
+import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { SendableRecord } from '../../remote-write/log-merge.ts'
+import type { RetainedLog } from '../../remote-write/manager.ts'
+import { pollEveryMs } from '../../../actors/membership/timers.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+import { storedRecords, type StoredRecordsDependencies } from './stored-records.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+
+const recentBytesMax = 1 << 20
+/** The least that a record adds to `SentLog.bytes`, because many small records take as long to read as a few large ones. */
+const recordBytesMin = 1 << 10
+/** The number of records at the start of a new log that are assumed to have samples that were already sent (see `repeatedUntil`). */
+const repeatedRecords = 200
+
+export type SentLogDependencies = Readonly<{
+  shard: ShardId
+  log: SharedLog
+  hiveLog: HiveLog
+  /** Reads the samples of a lost log from the storage. */
+  stored: StoredRecordsDependencies
+  /** The last offset of the lost log from which the current log continues. */
+  lostEnd: () => Offset
+  /** The last offset that the local replica has; 0 without one. */
+  replicaEnd: () => Offset
+  /** The offset at which endpoints without a stored position begin. By default, they get only new records. */
+  beginNew?: number | undefined
+  /** Whether a split has created the shard. */
+  isChild?: boolean
+}>
+
+function isLogLost(thrown: unknown, next: Offset): boolean {
+  const failure = readFailureOf(thrown)
+  return failure?.kind === 'regressed' || (failure?.kind === 'truncated' && isLaterLog(failure.first, next))
+}
+
+/** Presents one shard to remote write as a single-shard log. */
+export class SentLog implements RetainedLog {
+  readonly endsAtOpen = [Infinity]
+  readonly segment = 0
+  readonly isShared = true
+  readonly shardShown: number
+  readonly modulus: number
+  readonly beginNew: number | undefined
+  readonly pollMs = pollEveryMs
+  readonly #deps: SentLogDependencies
+  /** The cache: the newest records that the local replica has received, with consecutive offsets. */
+  #recent: LogRecord[] = []
+  /** What the cache held when a new log replaced the lost one. It is dropped once remote write is past these records. */
+  #before: readonly LogRecord[] = []
+  #recentBytes = 0
+  /** Counts the calls of `storedRecords`, each of which needs a publisher id of its own. */
+  #made = 0
+  /** The end of the log when records were last rebuilt. */
+  #rebuiltAt = 0
+  /** Count and size of all records received here. */
+  #seen = { records: 0, bytes: 0 }
+  readonly close: () => void
+
+  constructor(deps: SentLogDependencies) {
+    this.#deps = deps
+    this.shardShown = deps.shard
+    this.modulus = deps.isChild === true ? firstModulusOf(deps.shard) : 1
+    this.beginNew = deps.beginNew
+    this.close = deps.hiveLog.listen(deps.shard, (record) => this.#take(record))
+  }
+
+  #take(record: LogRecord): void {
+    const recent = this.#recent
+    const { length } = record.bytes
+    const last = recent.at(-1)?.offset
+    if (last !== undefined && record.offset !== last + 1) {
+      // A restarted storage worker reads some records again. They have been received before, so they are ignored.
+      if (record.offset <= last) return
+      if (isLaterLog(record.offset, last)) this.#before = this.#recent
+      this.#recent = []
+      this.#recentBytes = 0
+    }
+    this.#seen.records++
+    this.#seen.bytes += Math.max(length, recordBytesMin)
+    // Copy the bytes, because the originals go to the storage worker.
+    this.#recent.push({ ...record, bytes: record.bytes.slice() })
+    this.#recentBytes += length
+    while (this.#recentBytes > recentBytesMax) this.#recentBytes -= this.#recent.shift()!.bytes.length
+  }
+
+  /**
+   * Up to this offset, a receiver may get samples twice; 0 if the shard still has the log that began at offset 1. Rebuilt records hold all
+   * stored samples of their time range, including those already sent from the lost log, and those that the first records of the new log
+   * will repeat.
+   */
+  get repeatedUntil(): number {
+    const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
+    return begin === 1 ? 0 : Math.max(begin + repeatedRecords, this.#rebuiltAt)
+  }
+
+  isRebuilt(offset: Offset): boolean {
+    return offset < this.#deps.hiveLog.beginOf(this.#deps.shard)
+  }
+
+  get isFull(): boolean {
+    return this.#deps.hiveLog.isFull
+  }
+
+  /** The estimated size of the log in NATS, based on the average size of the records received here. */
+  get bytes(): number {
+    const { records, bytes } = this.#seen
+    // A stream that NATS has lost starts at 1 again, far below the offsets of the current log. The offsets in between are not records.
+    const first = Math.max(this.first(), this.#deps.hiveLog.beginOf(this.#deps.shard))
+    return Math.max(0, this.end() + 1 - first) * (records === 0 ? recordBytesMin : bytes / records)
+  }
+
+  /**
+   * Yields the records from offset `from` on, first those of a lost log and then those of the current one.
+   * @param lacksRefs the reader may not know the refs of the lost log, so even its cached records must be rebuilt.
+   */
+  async *read(_shard: ShardId, from: Offset, lacksRefs = false): AsyncGenerator<SendableRecord, void, undefined> {
+    let next = from
+    const before = lacksRefs ? [] : this.#before
+    for (const record of before) {
+      if (record.offset !== next) continue
+      yield record
+      next++
+    }
+    const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
+    if (next < begin) {
+      const lostEnd = this.#deps.lostEnd()
+      if (next - 1 !== before.at(-1)?.offset || next <= lostEnd) {
+        if (this.#deps.replicaEnd() < lostEnd) return
+        yield* storedRecords(this.#deps.stored, next, begin, ++this.#made)
+        this.#rebuiltAt = this.end()
+      }
+      next = begin
+    }
+    if (next > this.end()) return
+    const first = this.#recent[0]?.offset ?? Infinity
+    if (next < first) {
+      try {
+        for await (const record of this.#deps.log.read(this.#deps.shard, next)) {
+          yield record
+          next = record.offset + 1
+          // The remaining records are cached.
+          if (next >= (this.#recent[0]?.offset ?? Infinity)) break
+        }
+      } catch (thrown) {
+        // Stop here instead of skipping the lost records. A later `read` rebuilds them, once this node knows the replacement log.
+        if (isLogLost(thrown, next)) return
+        throw thrown
+      }
+    }
+    for (;;) {
+      const record = this.#recent[next - (this.#recent[0]?.offset ?? Infinity)]
+      if (record === undefined) return
+      yield record
+      next++
+    }
+  }
+
+  /** The last offset that can be read now. NATS may have newer records that have not arrived yet. */
+  end(): Offset {
+    return this.#recent.at(-1)?.offset ?? this.#deps.log.end(this.#deps.shard)
+  }
+
+  first(): Offset {
+    return this.#deps.log.first(this.#deps.shard)
+  }
+
+  keepFrom(_shard: ShardId, offset: Offset): Promise<void> {
+    if (offset > (this.#before.at(-1)?.offset ?? Infinity)) this.#before = []
+    if (offset < Infinity) this.#deps.hiveLog.keepFrom(this.#deps.shard, offset)
+    return Promise.resolve()
+  }
+}

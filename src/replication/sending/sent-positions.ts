@@ -1,0 +1,245 @@
+// Stores the remote-write progress of one shard as a value in NATS, so that another node can take over the sending. The value names the
+// sending node, and has two positions in the log for each write shard of each endpoint: all samples before `done` are handled, and those
+// from there to `sending` are in the HTTP request that is in flight. `unsent` lets the other shards keep pace (unsent-marks.ts).
+//
+// The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has overwritten them.
+// So only one node makes new requests. If it fails, its successor builds the same request again from the two positions.
+import { crc32c } from '../../base/crc32c.ts'
+import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
+import { smallest } from '../../base/extremes.ts'
+import { count, integer, list, object, text, withDefault } from '../../base/shape.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { VersionedValue } from '../../../cluster/ports.ts'
+import type { Base } from '../../storage/shared/announced.ts'
+import { isSameMark } from '../../remote-write/pace.ts'
+import { isBefore, type EndpointPositions, type Mark } from '../../remote-write/positions.ts'
+import type { PositionsFile, PositionStore } from '../../remote-write/positions-file.ts'
+import { sectionShape, urlOf, type Progress, type Section } from '../../remote-write/sections.ts'
+import { retryMs } from '../../../actors/membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+
+/** How often positions are stored while no request is made. They still advance then, for example past samples that relabelling drops. */
+const idleWriteMs = 30_000
+const triesMax = 3
+
+type Endpoints = ReadonlyMap<string, Progress>
+/** `owner` is the sending node; 0 after a clean handover, with no request in flight. Release 0.1 writes no `epoch`. */
+export type Sent = Readonly<{ owner: NodeId; epoch?: number | undefined; endpoints: Endpoints }>
+/** The value as it was read from NATS, with the version that the next compare-and-set must name. */
+export type Taken = Sent & Readonly<{ version: number }>
+
+const rows = list(list(integer))
+const markShape = withDefault<Mark | undefined>(object({ sampleMs: integer, writtenMs: integer }), undefined)
+const shape = object({
+  owner: count,
+  epoch: withDefault<number | undefined>(count, undefined),
+  endpoints: list(
+    object({
+      key: text,
+      done: rows,
+      sending: rows,
+      section: sectionShape,
+      unsent: markShape,
+      sentMs: withDefault<number | undefined>(integer, undefined),
+    }),
+  ),
+})
+
+export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
+  const all = Array.from(endpoints, ([key, { done, sending, section, unsent, sentMs }]) => ({ key, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]), section, unsent, sentMs })) // prettier-ignore
+  return utf8Bytes(JSON.stringify({ owner, epoch, endpoints: all }))
+}
+
+export async function readSent(value: VersionedValue): Promise<Taken | null> {
+  const found = await value.read()
+  return found === null ? null : { ...decodeSent(found.value), version: found.version }
+}
+
+export function decodeSent(bytes: Uint8Array): Sent {
+  const { owner, epoch, endpoints } = shape(JSON.parse(utf8Text(bytes)), '')
+  const columns = (all: readonly (readonly number[])[]): Float64Array[] => all.map((row) => Float64Array.from(row))
+  const byKey = endpoints.map(
+    ({ key, done, sending, ...rest }) => [key, { ...rest, done: columns(done), sending: columns(sending) }] as const,
+  )
+  return { owner, epoch, endpoints: new Map(byKey) }
+}
+
+/** The first record that some endpoint still needs; Infinity without endpoints. */
+export function neededOf({ endpoints }: Sent): number {
+  return Math.min(Infinity, smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map((row) => row[0]!)))))
+}
+
+/** Another shard's progress for an endpoint. While a new name is rolled out, its sender may know the endpoint by another key. */
+export function progressTo({ endpoints }: Sent, key: string, section: Section | undefined): Progress[] {
+  const hasKey = endpoints.has(key)
+  return [...endpoints].filter(([other, one]) => (hasKey ? other === key : urlOf(other, one) === section?.url)).map(([, one]) => one)
+}
+
+function isSending({ done, sending }: EndpointPositions): boolean {
+  return done.some((row, i) => isBefore(row, sending[i] ?? row))
+}
+
+/** Forgets in-flight requests whose records were in a lost log. `begin` is the first offset of the log that replaced it. */
+export function sentInLog(sent: Taken, begin: Offset): Taken {
+  const all = Array.from(sent.endpoints, ([key, progress]) => {
+    const isLost = progress.done.some((row) => row[0]! < begin)
+    return [key, isLost ? { ...progress, sending: progress.done } : progress] as const
+  })
+  return { ...sent, endpoints: new Map(all) }
+}
+
+export type SentPositionsDependencies = Readonly<{
+  shard: ShardId
+  /** This node, and the epoch of its incarnation. */
+  node: NodeId
+  epoch: number
+  value: VersionedValue
+  /** Stores the bases on this node's disk. A successor uses its own, or fetches one from a peer. */
+  file: PositionsFile
+  clock: Clock
+  /**
+   * Whether a request may be sent to the endpoint with this key. The child of a split must wait until its parent has sent the older samples
+   * (split-sending.ts).
+   */
+  allows: (key: string, section: Section | undefined) => Promise<boolean>
+  /** Called when the stored value no longer names this process as the sender. */
+  onLost: () => void
+}>
+
+export class SentPositions implements PositionStore {
+  readonly #deps: SentPositionsDependencies
+  #endpoints: Map<string, Progress>
+  #owner: NodeId
+  #version: number
+  /** Checksum of the stored value, to skip a write that would change nothing. */
+  #check = 0
+  #stored: Endpoints
+  #storedMs = 0
+  /** The latest write to NATS. */
+  #last: Promise<boolean> = Promise.resolve(true)
+  /** The write that is queued but has not started. */
+  #next: Promise<boolean> | null = null
+  /** Whether a write has found that the value no longer names this process as the sender. */
+  isLost = false
+
+  private constructor(deps: SentPositionsDependencies, endpoints: Endpoints, version: number) {
+    this.#deps = deps
+    this.#owner = deps.node
+    this.#endpoints = new Map(endpoints)
+    this.#stored = endpoints
+    this.#version = version
+  }
+
+  /** Makes this node the sender. Returns null if another node won the race. */
+  static async take(deps: SentPositionsDependencies, before: Taken | null): Promise<SentPositions | null> {
+    const endpoints = before?.endpoints ?? new Map<string, Progress>()
+    const version = await deps.value.write(encodeSent({ owner: deps.node, epoch: deps.epoch, endpoints }), before?.version ?? 0)
+    return version === null ? null : new SentPositions(deps, endpoints, version)
+  }
+
+  /** The current positions, with the version of the value in NATS. */
+  get taken(): Taken {
+    return { owner: this.#owner, endpoints: this.#endpoints, version: this.#version }
+  }
+
+  read(): Map<string, Progress> {
+    return new Map(this.#endpoints)
+  }
+
+  /** Updates the progress between requests, and returns the progress that NATS has. `isEnding`: sending stops, so store it now. */
+  async write(endpoints: Endpoints, isEnding: boolean): Promise<Endpoints> {
+    this.#endpoints = new Map(endpoints)
+    const isNew = endpoints.size !== this.#stored.size || [...endpoints.keys()].some((key) => !this.#stored.has(key))
+    // The end of a request is stored at once, because the child of a split sends nothing until the stored positions show that its parent
+    // has sent the older samples.
+    const hasEnded = [...this.#stored].some(([key, stored]) => isSending(stored) && !isSending(endpoints.get(key) ?? stored))
+    // Other shards may be waiting for this one.
+    const hasMoved = [...this.#stored].some(([key, { unsent }]) => !isSameMark(unsent, endpoints.get(key)?.unsent))
+    if (isNew || hasEnded || hasMoved || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
+    return this.#stored
+  }
+
+  /** Stores an endpoint's positions before a request. Resolves with true if the request may be sent; otherwise the caller tries again. */
+  async note(key: string, positions: Progress): Promise<boolean> {
+    const { allows, clock } = this.#deps
+    if (!(await allows(key, positions.section).catch(() => false))) return clock.sleep(retryMs).then(() => false)
+    this.#endpoints.set(key, positions)
+    return this.#store()
+  }
+
+  /** Lets another node take over at once. The caller must have finished its requests. */
+  async release(): Promise<void> {
+    this.#owner = 0
+    await this.#store()
+  }
+
+  forget(key: string): void {
+    this.#endpoints.delete(key)
+  }
+
+  clear(): void {
+    this.#endpoints.clear()
+    for (const offset of this.bases()) this.removeBase(0, offset)
+  }
+
+  close(): void {}
+
+  /** Stores the positions. Changes made during a write are batched into the next one. */
+  #store(): Promise<boolean> {
+    if (this.#next !== null) return this.#next
+    const next = this.#last.then(() => {
+      this.#next = null
+      return this.#put()
+    })
+    this.#next = next
+    this.#last = next
+    return next
+  }
+
+  /** Resolves with false if the write is not confirmed. Never rejects. */
+  async #put(): Promise<boolean> {
+    const { value, clock, node, epoch, onLost } = this.#deps
+    const endpoints = new Map(this.#endpoints)
+    const bytes = encodeSent({ owner: this.#owner, epoch, endpoints })
+    const check = crc32c(bytes, 0, bytes.length)
+    for (let tries = 0; tries < triesMax && !this.isLost; tries++) {
+      try {
+        const version = check === this.#check ? this.#version : await value.write(bytes, this.#version)
+        if (version !== null) {
+          this.#version = version
+          this.#check = check
+          this.#stored = endpoints
+          this.#storedMs = clock.monotonicMs()
+          return true
+        }
+        // A version conflict is a takeover if the value names another node or a newer incarnation of this one. Otherwise the response to an
+        // earlier write was lost, or NATS has lost the value, and the write is repeated.
+        const found = await readSent(value)
+        if (found !== null && (found.owner !== node || (found.epoch ?? 0) > epoch)) {
+          this.isLost = true
+          onLost()
+        } else this.#version = found?.version ?? 0
+      } catch {
+        await clock.sleep(retryMs)
+      }
+    }
+    if (this.isLost) await clock.sleep(retryMs)
+    return false
+  }
+
+  bases(): number[] {
+    return this.#deps.file.bases(this.#deps.shard)
+  }
+  readBase(_shard: ShardId, offset: Offset): Base | null {
+    return this.#deps.file.readBase(this.#deps.shard, offset)
+  }
+  writeBase(_shard: ShardId, base: Base, takenMs: number): Promise<void> {
+    return this.#deps.file.writeBase(this.#deps.shard, base, takenMs)
+  }
+  baseTakenMs(_shard: ShardId, offset: Offset): number {
+    return this.#deps.file.baseTakenMs(this.#deps.shard, offset)
+  }
+  removeBase(_shard: ShardId, offset: Offset): void {
+    this.#deps.file.removeBase(this.#deps.shard, offset)
+  }
+}

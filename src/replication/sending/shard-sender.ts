@@ -1,0 +1,430 @@
+// Runs remote write for one shard, with failover. The shard leader sends the samples and stores its progress, the positions of all
+// endpoints, in NATS (sent-positions.ts). The other nodes with a replica stand by: they retain the log and keep bases, so that they can
+// resume wherever the sender stops. A base is a snapshot of the mapping from series refs to labels at one offset; the records after it
+// cannot be decoded without it.
+//
+//   standing by ──is leader, and no other node sends──▶ sending ──no longer leader, or taken over──▶ hands over ──▶ standing by
+import { Serial } from '../../base/serial.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { RemoteWriteOptions } from '../../config/remote-config.ts'
+import type { Labels } from '../../model/labels.ts'
+import { splitLogOf } from '../../../cluster/placement/plan-splits.ts'
+import type { SharedLog, VersionedValue } from '../../../cluster/ports.ts'
+import { logOf } from '../../../protocols/bus/cluster-table.ts'
+import type { PeerRequest } from '../../../protocols/bus/peer-message.ts'
+import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
+import type { Base } from '../../storage/shared/announced.ts'
+import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../../remote-write/manager.ts'
+import type { PositionsFile } from '../../remote-write/positions-file.ts'
+import type { Section } from '../../remote-write/sections.ts'
+import { operations, type SeriesColumns } from '../../storage/shared/operations.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+import { SplitSending } from './split-sending.ts'
+import { SentLog } from './sent-log.ts'
+import type { StoredRecordsDependencies } from './stored-records.ts'
+import type { UnsentMarks } from './unsent-marks.ts'
+import { decodeSent, encodeSent, neededOf, readSent, sentInLog, SentPositions, type Sent, type Taken } from './sent-positions.ts'
+import { abandonedMs, absentPeerMs, housekeepingEveryMs, requestDeadlineMs, takeOverMs } from '../../../actors/membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+
+export type ShardSenderDependencies = Readonly<{
+  shard: ShardId
+  shards: number
+  membership: Membership
+  workers: StorageWorkers
+  log: SharedLog
+  hiveLog: HiveLog
+  /** This shard's progress in NATS. */
+  value: VersionedValue
+  /** The progress of any shard in NATS. The child of a split must read that of its ancestors (split-sending.ts). */
+  sent: (shard: ShardId) => VersionedValue
+  marks: UnsentMarks
+  /** Stores the bases on this node's disk, and a copy of the progress at shutdown. */
+  file: PositionsFile
+  request: (node: NodeId, request: PeerRequest, timeoutMs: number) => Promise<unknown>
+  remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'decisions' | 'positions' | 'bounds'>
+}>
+
+export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; externalLabels: Labels }>
+
+const newBaseBytes = 16 << 20
+/** A new base is written when the newest is this old. That limits how much of the log a node must read again when it takes over. */
+const newBaseAgeMs = 600_000
+/** Bases accumulate while a receiver is down. Above this number, a node that stands by removes every second base. */
+const basesMax = 12
+const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
+
+type State =
+  /** Ready to take over. `keptMs`: when the bases were last updated; `log`: the log that the replica followed then. */
+  | Readonly<{ kind: 'standingBy'; keptMs: number; log?: Offset | undefined }>
+  /**
+   * This node leads the shard, but another live node is still recorded as the sender, or has not responded to `#recall`. After a timeout,
+   * this node takes over anyway.
+   */
+  | Readonly<{ kind: 'waiting'; sinceMs: number }>
+  | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; positions: SentPositions; log: SentLog }>
+  /** This node has no replica of the shard. */
+  | Readonly<{ kind: 'away'; sinceMs: number }>
+
+/** The facts from which `nextStep` decides. */
+export type SenderView = Readonly<{
+  isSending: boolean
+  /** This process was sending, but another has taken over, or this one is fenced. */
+  isLost: boolean
+  /** This node has an open replica of the shard. */
+  isHeld: boolean
+  /** This node is the shard leader. */
+  isLeader: boolean
+  /** This node is partitioned from NATS. */
+  isPartitioned: boolean
+}>
+
+/** Decides a node's next step for one shard. A partitioned sender pauses, and resumes later unless another node has taken over. */
+export function nextStep({
+  isSending,
+  isLost,
+  isHeld,
+  isLeader,
+  isPartitioned,
+}: SenderView): 'stay' | 'takeOver' | 'handOver' | 'standBy' | 'forget' {
+  if (isSending) return isLost || (!isPartitioned && !(isHeld && isLeader)) ? 'handOver' : 'stay'
+  if (!isHeld) return 'forget'
+  if (isPartitioned) return 'stay'
+  return isLeader ? 'takeOver' : 'standBy'
+}
+
+export class ShardSender {
+  readonly #deps: ShardSenderDependencies
+  readonly #splits: SplitSending
+  #config: SenderConfig
+  #state: State = { kind: 'standingBy', keptMs: -Infinity }
+  /** The progress as last read from NATS or disk, or as this node left it when it stopped sending. */
+  #heard: Sent | null = null
+  /** Progress that this node made but could not store in NATS. */
+  #unsaved: Taken | null = null
+  /** The end of the log at the first of the attempts to take over that have failed in a row. `begin` identifies the log. */
+  #firstAttempt: Readonly<{ begin: Offset; end: Offset }> | null = null
+  /** Serializes state changes. */
+  readonly #changes = new Serial()
+  #isPolling = false
+  #isStopped = false
+
+  constructor(deps: ShardSenderDependencies, config: SenderConfig) {
+    this.#deps = deps
+    this.#splits = new SplitSending(deps)
+    this.#config = config
+    const { shard, file, remoteWrite } = deps
+    try {
+      const ended = file.readSent(shard)
+      this.#heard = ended === null ? null : decodeSent(ended)
+    } catch (thrown) {
+      remoteWrite.logger.error({ shard, err: messageOf(thrown) }, 'cannot read the progress of remote write')
+    }
+  }
+
+  /** The latest progress that this node knows of. */
+  get known(): Sent | null {
+    return this.#state.kind === 'sending' ? this.#state.positions.taken : (this.#unsaved ?? this.#heard)
+  }
+
+  /** Takes over, hands over or stands by, whichever is due. Never rejects. */
+  async poll(): Promise<void> {
+    if (this.#isPolling || this.#isStopped) return
+    this.#isPolling = true
+    await this.#changes
+      .run(() => this.#poll())
+      .catch((thrown: unknown) => {
+        const { shard, remoteWrite } = this.#deps
+        const level = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE' ? 'debug' : 'error'
+        remoteWrite.logger[level]({ shard, err: messageOf(thrown) }, 'Cannot take over or hand over remote write of a shard yet')
+      })
+      .finally(() => (this.#isPolling = false))
+  }
+
+  apply(config: SenderConfig): Promise<void> {
+    return this.#changes.run(async () => {
+      this.#config = config
+      if (this.#state.kind === 'sending') await this.#state.remoteWrite.apply(config.options, config.externalLabels)
+    })
+  }
+
+  stop(): Promise<void> {
+    this.#isStopped = true
+    return this.#changes.run(async () => {
+      await this.#handOver()
+      // Save the progress locally too, in case NATS has lost it by the next start.
+      const { shard, file, remoteWrite } = this.#deps
+      if (this.known === null) return
+      await file.writeSent(shard, encodeSent(this.known)).catch((thrown: unknown) => {
+        remoteWrite.logger.error({ shard, err: messageOf(thrown) }, 'cannot store the progress of remote write')
+      })
+    })
+  }
+
+  async #poll(): Promise<void> {
+    const { shard, membership, workers, log, remoteWrite } = this.#deps
+    if (this.#isStopped) return
+    // A replica that is still opening has applied nothing yet, and does not count.
+    const isHeld = workers.holds(shard) && !this.#isJoining() && (workers.appliedTo(shard) > 0 || log.end(shard) === 0)
+    const state = this.#state
+    const isSending = state.kind === 'sending'
+    const isLeader = leaderOf(membership, shard) === membership.number
+    const nowMs = remoteWrite.clock.monotonicMs()
+    const isLost = isSending && (state.positions.isLost || membership.fence !== null)
+    const step = nextStep({ isSending, isLost, isHeld, isLeader, isPartitioned: membership.isPartitioned })
+    if (step !== 'takeOver') this.#firstAttempt = null
+    switch (step) {
+      case 'stay':
+        // This node is partitioned and cannot see whether the previous sender is still active, so that time must not count as waiting.
+        if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }
+        return
+      case 'handOver':
+        return this.#handOver()
+      case 'takeOver':
+        return this.#takeOver()
+      case 'forget':
+        return this.#forgetLater(nowMs)
+      case 'standBy': {
+        // Update the bases at once if the log has changed: those of a lost log are useless, and the sender may fail at any moment.
+        const followed = workers.positionOf(shard)?.log
+        if (state.kind === 'standingBy' && state.log === followed && nowMs - state.keptMs < housekeepingEveryMs) return
+        this.#state = { kind: 'standingBy', keptMs: nowMs, log: followed }
+        return this.#standBy()
+      }
+    }
+  }
+
+  /** Whether the shard is the child of a split, and the local replica has not yet switched from the parent's log to the child's own. */
+  #isJoining(): boolean {
+    const { shard, membership, workers } = this.#deps
+    const split = membership.table.rows[shard]!.logs?.at(-1)
+    return split?.splitMs !== undefined && workers.appliedTo(shard) < split.first - 1
+  }
+
+  /**
+   * Removes the bases of a shard of which this node no longer has a replica, but only after a while, because other nodes may still request
+   * them.
+   */
+  #forgetLater(nowMs: number): void {
+    const { shard, file } = this.#deps
+    if (this.#state.kind === 'away' && nowMs - this.#state.sinceMs < abandonedMs) return
+    if (this.#state.kind === 'away') for (const offset of file.bases(shard)) file.removeBase(shard, offset)
+    this.#state = { kind: 'away', sinceMs: nowMs }
+  }
+
+  /** Tries to become the sender, from the latest known progress. If it must wait or another node wins, the next poll tries again. */
+  async #takeOver(): Promise<void> {
+    const { shard, shards, membership, workers, log, hiveLog, value, file, remoteWrite } = this.#deps
+    const { clock, logger } = remoteWrite
+    const storedProgress = await readSent(value)
+    const begin = logOf(membership.table.rows[shard]!)
+    // NATS may have lost the progress together with the log, so request it from the other nodes.
+    const recalled = storedProgress === null && begin > 1 ? await this.#recall() : null
+    const known =
+      storedProgress !== null && storedProgress.version === this.#unsaved?.version
+        ? this.#unsaved
+        : (storedProgress ?? recalled?.sent ?? (await this.#initial()))
+    const sent = known === null ? null : sentInLog(known, begin)
+    const owner = storedProgress === null ? 0 : sent!.owner
+    const isElsewhere = recalled === null ? owner !== 0 && owner !== membership.number && membership.isAlive(owner) : !recalled.isSure
+    if (isElsewhere) {
+      const sinceMs = this.#state.kind === 'waiting' ? this.#state.sinceMs : clock.monotonicMs()
+      this.#state = { kind: 'waiting', sinceMs }
+      if (clock.monotonicMs() - sinceMs < (storedProgress === null ? absentPeerMs : takeOverMs)) return
+    }
+    const beginNew = sent === null && begin > 1 ? this.#beginInLostLog(begin) : undefined
+    await log.refresh(shard)
+    // A log that ends before the replica's last record has been lost by NATS. Wait until a new log replaces it.
+    if (log.end(shard) < workers.appliedTo(shard)) return
+    const beginRetried = this.#beginAfterFailure(begin)
+    this.#firstAttempt ??= { begin, end: log.end(shard) }
+    await this.#ensureBase(beginNew === undefined ? neededBy(sent, begin) : begin, owner)
+    const allows = (key: string, section: Section | undefined): Promise<boolean> => this.#splits.allows(key, section)
+    const onLost = (): void => void this.poll()
+    const positions = await SentPositions.take(
+      { shard, node: membership.number, epoch: membership.epoch, value, file, clock, allows, onLost },
+      sent,
+    )
+    if (positions === null) return
+    this.#unsaved = null
+    const stored: StoredRecordsDependencies = {
+      since: (offset) => workers.requestOwner(shard, operations.since, { shard, offset }),
+      samples: (startMs, endMs) => this.#storedSamples(startMs, endMs),
+      base: (first) => {
+        const offset = file.bases(shard).findLast((one) => one < first)
+        return offset === undefined ? null : file.readBase(shard, offset)
+      },
+      ageMsMax: remoteWrite.ageMsMax ?? defaultBounds.ageMsMax,
+    }
+    const own = new SentLog({
+      shard,
+      log,
+      hiveLog,
+      stored,
+      lostEnd: () => membership.table.rows[shard]!.logs?.at(-1)?.base ?? 0,
+      replicaEnd: () => workers.positionOf(shard)?.offset ?? 0,
+      beginNew: beginNew ?? beginRetried,
+      isChild: splitLogOf(membership.table.rows[shard]!) !== undefined,
+    })
+    const sender = new RemoteWrite({
+      ...remoteWrite,
+      log: own,
+      positions,
+      otherShards: (key, section) => this.#deps.marks.besides(shard, key, section),
+      announced: () => this.#announced(),
+      decisions: (_, from) => workers.decisions(shard, from),
+      bounds: { ...defaultBounds, bytesMax: defaultBounds.bytesMax / shards, newBaseBytes, newBaseAgeMs },
+    })
+    this.#state = { kind: 'sending', remoteWrite: sender, positions, log: own }
+    try {
+      await sender.apply(this.#config.options, this.#config.externalLabels)
+    } catch (thrown) {
+      await this.#handOver()
+      throw thrown
+    }
+    this.#firstAttempt = null
+    logger.debug({ shard, before: owner }, 'This node sends a shard by remote write')
+  }
+
+  /**
+   * Reads the samples in a time range that were in this shard's log, to rebuild lost records: from the local replica, and from the shards
+   * that have split off since. Throws UNAVAILABLE.
+   */
+  async #storedSamples(startMs: number, endMs: number): Promise<SeriesColumns[]> {
+    const { shard, membership, workers } = this.#deps
+    const range = { matchers: everything, startMs, endMs, samplesMax: Infinity }
+    const own = await workers.requestAbout([shard], operations.samples, range)
+    // In a split, the replica drops the child's series before the table lists the child. In between, neither read would find them.
+    if ((workers.modulusOf(shard) ?? Infinity) > modulusOf(shard, membership.table.rows.length))
+      throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting`)
+    return [...own.flat(), ...(await this.#splits.movedSamples(range))]
+  }
+
+  /**
+   * Where sending starts if no node knows the progress and the current log, which starts at `begin`, is not the original one. If a recent
+   * split created the shard and its first log is lost, this is the start of that log. Otherwise it is the record after the oldest base,
+   * provided that this node has a base for the start of the current log. Without that base it is undefined: only new records are sent.
+   */
+  #beginInLostLog(begin: Offset): Offset | undefined {
+    const { shard, membership, file, remoteWrite } = this.#deps
+    const split = splitLogOf(membership.table.rows[shard]!)
+    if (split !== undefined && split.first < begin && remoteWrite.clock.nowMs() - split.splitMs! < newBaseAgeMs) return split.first
+    const bases = file.bases(shard)
+    return bases.includes(begin - 1) ? bases[0]! + 1 : undefined
+  }
+
+  /** Where a new endpoint would have begun if the first attempt had succeeded. Undefined if that record can no longer be sent. */
+  #beginAfterFailure(begin: Offset): Offset | undefined {
+    const { shard, log, file } = this.#deps
+    if (this.#firstAttempt?.begin !== begin) return undefined
+    const { end } = this.#firstAttempt
+    return log.first(shard) <= end + 1 && file.bases(shard).some((base) => base <= end) ? end + 1 : undefined
+  }
+
+  /** The initial progress of a shard that a split has created. Null for other shards, and once its first log is trimmed or replaced. */
+  async #initial(): Promise<Taken | null> {
+    const { shard, membership, log } = this.#deps
+    const row = membership.table.rows[shard]!
+    const first = splitLogOf(row)?.first
+    return first === logOf(row) && (await log.refresh(shard)).first <= first ? this.#splits.initial(first) : null
+  }
+
+  /** Collects the progress that this node and all other live nodes remember, and returns the most advanced. `isSure`: all responded. */
+  async #recall(): Promise<Readonly<{ sent: Taken | null; isSure: boolean }>> {
+    const { shard, membership, request } = this.#deps
+    const others = membership.table.nodes.filter(({ number }) => number !== membership.number && membership.isAlive(number))
+    const responses = await Promise.allSettled(others.map(({ number }) => request(number, { kind: 'sent', shard }, requestDeadlineMs)))
+    const known = responses.flatMap((response) =>
+      response.status === 'fulfilled' && response.value instanceof Uint8Array ? [decodeSent(response.value)] : [],
+    )
+    if (this.known !== null) known.push(this.known)
+    const farthest = known.sort((a, b) => neededOf(b) - neededOf(a))[0]
+    return {
+      sent: farthest === undefined ? null : { ...farthest, version: 0 },
+      isSure: responses.every(({ status }) => status === 'fulfilled'),
+    }
+  }
+
+  /** Stops sending. If this node is still the sender and reaches NATS, it flushes first, and then frees the shard for the next sender. */
+  async #handOver(): Promise<void> {
+    if (this.#state.kind !== 'sending') return
+    const { positions, remoteWrite: sender, log } = this.#state
+    const { membership, remoteWrite } = this.#deps
+    const isOver = positions.isLost || membership.isPartitioned
+    await sender.stop(isOver ? 0 : Math.min(takeOverMs / 2, remoteWrite.flushDeadlineMs))
+    sender.leave()
+    log.close()
+    if (isOver) this.#unsaved = positions.taken
+    else await positions.release()
+    this.#heard = positions.taken
+    this.#state = { kind: 'standingBy', keptMs: -Infinity }
+  }
+
+  #announced(): Promise<Base> {
+    const { shard, workers } = this.#deps
+    return workers.requestOwner(shard, operations.announced, { shard })
+  }
+
+  /** Keeps a base from before the first record that the sender still needs, and the log from there on. */
+  async #standBy(): Promise<void> {
+    const { shard, file, hiveLog, workers, remoteWrite } = this.#deps
+    const stored = await readSent(this.#deps.value)
+    if (stored !== null) this.#heard = stored
+    const begin = logOf(this.#deps.membership.table.rows[shard]!)
+    // In a new log, the sender may not have stored its progress yet, so assume that it needs the log from the start.
+    await this.#ensureBase(stored === null && begin > 1 ? begin : neededBy(stored, begin), stored?.owner)
+    const bases = file.bases(shard)
+    const newest = bases.at(-1)
+    if (newest === undefined) return
+    const isOld = remoteWrite.clock.nowMs() - file.baseTakenMs(shard, newest) > newBaseAgeMs
+    if (isOld && workers.appliedTo(shard) > newest) await this.#takeBase()
+    const needed = stored === null ? 0 : neededBy(stored, begin)
+    while (bases.length > 1 && bases[1]! < needed) file.removeBase(shard, bases.shift()!)
+    if (bases.length > basesMax) for (let i = 1; i < bases.length - 1; i += 2) file.removeBase(shard, bases[i]!)
+    hiveLog.keepFrom(shard, bases[0]! + 1)
+  }
+
+  async #takeBase(): Promise<void> {
+    const { shard, file, remoteWrite } = this.#deps
+    const base = await this.#announced()
+    try {
+      await file.writeBase(shard, base, remoteWrite.clock.nowMs())
+    } catch (thrown) {
+      remoteWrite.logger.error({ shard, err: messageOf(thrown) }, 'cannot store the series that remote write needs to continue')
+    }
+  }
+
+  /** Ensures that this node has a base from before the record `needed`. If all its own bases are newer, fetches one from another node. */
+  async #ensureBase(needed: Offset, owner = 0): Promise<void> {
+    const { shard, file, hiveLog, log, membership, request, remoteWrite } = this.#deps
+    for (const offset of file.bases(shard)) if (offset + 1 < log.first(shard)) file.removeBase(shard, offset)
+    if (file.bases(shard).length === 0) await this.#takeBase()
+    const oldest = file.bases(shard)[0]
+    if (needed === Infinity || (oldest !== undefined && oldest < needed)) return
+    const { nodes, rows } = membership.table
+    const { ready } = rows[shard]!
+    // `owner` is the node that sends or last sent the shard; 0 if none.
+    for (const node of new Set([owner, ...ready, ...nodes.map(({ number }) => number)])) {
+      // Try replicas even if they look dead, because their heartbeats may not have arrived yet.
+      if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
+      try {
+        const base = (await request(node, { kind: 'base', shard, before: needed }, requestDeadlineMs)) as Base | null
+        if (base === null) continue
+        await file.writeBase(shard, base, remoteWrite.clock.nowMs())
+        return hiveLog.keepFrom(shard, base.offset + 1)
+      } catch (thrown) {
+        remoteWrite.logger.debug({ shard, node, err: messageOf(thrown) }, 'A node does not respond with the series that remote write needs')
+      }
+    }
+  }
+}
+
+/**
+ * The first offset that remote write needs of the current log, which starts at `begin`; Infinity if there is no progress. Earlier offsets
+ * belong to lost logs, whose samples are read from storage instead.
+ */
+function neededBy(sent: Sent | null, begin: Offset): number {
+  return sent === null ? Infinity : Math.max(begin, neededOf(sent))
+}

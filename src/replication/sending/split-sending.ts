@@ -1,0 +1,92 @@
+// Keeps remote write in order across a split. A series that moves to the child has its older samples in the parent's log and its newer ones
+// in the child's, and each log has its own sender. Receivers reject samples that are out of order, so the child sends nothing to an
+// endpoint until its parent, and any earlier ancestor, has sent that endpoint everything from before its split.
+//
+// If NATS loses the parent's log before it is sent, the parent's sender rebuilds it from stored samples (stored-records.ts). The parent's
+// replicas no longer have the series that moved, so their samples are read from the child (`movedSamples`).
+import { splitLogOf } from '../../../cluster/placement/plan-splits.ts'
+import type { VersionedValue } from '../../../cluster/ports.ts'
+import { logOf } from '../../../protocols/bus/cluster-table.ts'
+import { smallest } from '../../base/extremes.ts'
+import type { ShardId } from '../../model/ids.ts'
+import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
+import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
+import type { EndpointPositions } from '../../remote-write/positions.ts'
+import type { Section } from '../../remote-write/sections.ts'
+import { longDeadlineMs } from '../../../actors/membership/timers.ts'
+import { operations, type SamplesRequest, type SeriesColumns } from '../../storage/shared/operations.ts'
+import type { Peers } from '../peers/peers.ts'
+import { progressTo, readSent, type Taken } from './sent-positions.ts'
+
+export type SplitSendingDependencies = Readonly<{
+  shard: ShardId
+  membership: Pick<Membership, 'number' | 'table' | 'isAlive'>
+  request: Peers['request']
+  /** A shard's progress as NATS stores it: the positions of all its endpoints (sent-positions.ts). */
+  sent: (shard: ShardId) => VersionedValue
+}>
+
+/** `movedSamples` reads up to this long after the time of the split, because clocks differ. Both shards may then send some samples. */
+const overlapMs = 5_000
+
+/** The offset of the first record that an endpoint still needs. */
+const neededBy = ({ done }: EndpointPositions): number => smallest(done.map((row) => row[0]!))
+
+export class SplitSending {
+  readonly #deps: SplitSendingDependencies
+  /** The keys of the endpoints to which the ancestors have sent everything from before the split. */
+  readonly #passed = new Set<string>()
+
+  constructor(deps: SplitSendingDependencies) {
+    this.#deps = deps
+  }
+
+  /** The initial progress of a new shard: each of its parent's endpoints starts at `first`. Null if the parent has no stored progress. */
+  async initial(first: number): Promise<Taken | null> {
+    const { shard, sent } = this.#deps
+    const parent = await readSent(sent(parentOf(shard)))
+    if (parent === null) return null
+    const start = [Float64Array.of(first, 0)]
+    return {
+      owner: 0,
+      version: 0,
+      endpoints: new Map(Array.from(parent.endpoints, ([key, { section }]) => [key, { done: start, sending: start, section }])),
+    }
+  }
+
+  /** Whether the shard may send to the endpoint with this key yet. Throws UNAVAILABLE if NATS does not respond. */
+  async allows(key: string, section?: Section): Promise<boolean> {
+    const { membership, sent } = this.#deps
+    for (let { shard } = this.#deps; !this.#passed.has(key); shard = parentOf(shard)) {
+      const split = splitLogOf(membership.table.rows[shard]!)
+      if (split === undefined) break
+      const parent = await readSent(sent(parentOf(shard)))
+      // `split.base` is the parent's offset at the split. Being past it is not enough if the parent's log was lost: rebuilt records have
+      // higher offsets (stored-records.ts), even for samples from before the split. So the parent must also have reached its current log.
+      const passed = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
+      if (parent === null || progressTo(parent, key, section).some((positions) => neededBy(positions) < passed)) return false
+    }
+    this.#passed.add(key)
+    return true
+  }
+
+  /**
+   * Fetches the samples in a time range that were in this shard's log, but now belong to shards that have split off from it. Throws
+   * UNAVAILABLE.
+   */
+  async movedSamples(range: SamplesRequest): Promise<SeriesColumns[]> {
+    const { shard, membership, request } = this.#deps
+    const { rows } = membership.table
+    const read = async (other: ShardId): Promise<readonly SeriesColumns[]> => {
+      let child = other
+      while (parentOf(child) > shard) child = parentOf(child)
+      const splitMs = other > shard && parentOf(child) === shard ? splitLogOf(rows[child]!)?.splitMs : undefined
+      if (splitMs === undefined || splitMs + overlapMs < range.startMs) return []
+      const question = { ...range, endMs: Math.min(range.endMs, splitMs + overlapMs) }
+      const about = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isPatient: true }
+      const message = { kind: 'ask', operation: operations.samples.name, question, ...about } as const
+      return ((await request(leaderOf(membership, other), message, longDeadlineMs)) as SeriesColumns[][]).flat()
+    }
+    return (await Promise.all(Array.from(rows.keys(), read))).flat()
+  }
+}

@@ -1,0 +1,40 @@
+// Tells the senders of a node how far those of the other shards have come, so that they keep pace (src/remote-write/pace.ts). The marks are
+// read from the progress in NATS. Unlike a message, that outlasts its sender, so the others also wait while a shard changes its leader.
+import type { Clock } from '../../ports/clock.ts'
+import type { HiveProgress } from '../../remote-write/pace.ts'
+import type { Mark } from '../../remote-write/positions.ts'
+import type { Section } from '../../remote-write/sections.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import type { ShardId } from '../../model/ids.ts'
+import type { VersionedValue } from '../../../cluster/ports.ts'
+import { sharedRequest } from '../reading/shared-request.ts'
+import { progressTo, readSent, type Sent } from './sent-positions.ts'
+
+/** The least time between two reads of all shards, and what each shard adds to it. */
+const [gapMs, gapPerShardMs] = [100, 5]
+
+export class UnsentMarks {
+  readonly #readAll: () => Promise<unknown>
+  /** The progress that was read last. It stays in use while a shard's value cannot be read. */
+  readonly #known = new Map<ShardId, Sent | null>()
+
+  constructor(clock: Clock, membership: Pick<Membership, 'table'>, sent: (shard: ShardId) => VersionedValue) {
+    const read = async (shard: ShardId): Promise<void> => void this.#known.set(shard, await readSent(sent(shard)))
+    this.#readAll = sharedRequest(clock, gapMs + gapPerShardMs * membership.table.rows.length, () =>
+      Promise.allSettled(Array.from(membership.table.rows.keys(), read)),
+    )
+  }
+
+  /** How far the shards have come with an endpoint, as `own` needs to know it. Never rejects. */
+  async besides(own: ShardId, key: string, section: Section): Promise<HiveProgress> {
+    await this.#readAll()
+    const marks = new Map<ShardId, Mark>()
+    let sentMs = 0
+    for (const [shard, sent] of this.#known)
+      for (const { unsent, sentMs: itsMs = 0 } of sent === null ? [] : progressTo(sent, key, section)) {
+        sentMs = Math.max(sentMs, itsMs)
+        if (shard !== own && unsent !== undefined && unsent.sampleMs < (marks.get(shard)?.sampleMs ?? Infinity)) marks.set(shard, unsent)
+      }
+    return { marks, sentMs }
+  }
+}

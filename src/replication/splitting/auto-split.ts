@@ -1,0 +1,96 @@
+// Raises the wanted number of shards in the table when the hive has more nodes than shards, or a shard that this node leads has too many
+// series. shard-splitter.ts then does the splits. A split cannot be undone, so the condition must hold for a long time while all members
+// are up. A rolling replacement of nodes or a burst of series therefore causes no split.
+import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { ShardId } from '../../model/ids.ts'
+import { hiveShardsMax, powerOfTwoAbove } from '../../../protocols/bus/shard-numbers.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
+import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
+
+export type AutoSplitDependencies = Readonly<{
+  membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned' | 'reshard'>
+  /** The number of series that writers have open or have recently written, in this node's replica of a shard. */
+  activeSeries: (shard: ShardId) => Promise<number>
+  clock: Clock
+  logger: Logger
+}>
+
+/** A shard with more series is too large, because a single thread has to apply all its samples. */
+export const shardSeriesMax = 2_000_000
+/** How long the hive must have more nodes than shards before it splits. */
+export const outnumberedForMs = 30 * 60_000
+/**
+ * How long a shard must have too many series before the hive splits. It is well above an hour, because even the series of a short
+ * burst count as active for an hour after their last sample.
+ */
+export const oversizedForMs = 3 * 3_600_000
+const pollEveryMs = 60_000
+
+export class AutoSplit {
+  readonly #deps: AutoSplitDependencies
+  /** For too many nodes and for too many series: since when the condition has held at every poll; Infinity while it does not. */
+  readonly #sinceMs = { nodes: Infinity, series: Infinity }
+  #timer: Timer | null = null
+  #stopped = false
+
+  constructor(deps: AutoSplitDependencies) {
+    this.#deps = deps
+    this.#later()
+  }
+
+  #later(): void {
+    if (this.#stopped) return
+    this.#timer = this.#deps.clock.after(pollEveryMs, () => {
+      void this.#poll()
+        .catch((thrown: unknown) => {
+          if (!(thrown instanceof PromhiveError)) throw thrown
+          this.#deps.logger.debug({ err: messageOf(thrown) }, 'Cannot check the number of shards now')
+        })
+        .finally(() => this.#later())
+    })
+  }
+
+  async #poll(): Promise<void> {
+    const { membership, logger } = this.#deps
+    const { table, isPartitioned } = membership
+    const shards = table.rows.length
+    const nodes = table.nodes.filter(({ state }) => state !== 'left')
+    const isCalm = !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
+    // No other split may be pending, and all nodes must run a version that can follow one.
+    const mayGrow = isCalm && shards === wantedShards(table) && shards < hiveShardsMax && allRead(table, recordFormats.splits)
+    const series = mayGrow ? await this.#mostSeries() : 0
+    const isOutnumbered = this.#hasLasted('nodes', mayGrow && nodes.length > shards, outnumberedForMs)
+    const isOversized = this.#hasLasted('series', series > shardSeriesMax, oversizedForMs)
+    if (!isOutnumbered && !isOversized) return
+    // Every node gets at least one shard. Series are spread by hash, so if one shard is too large, all are split.
+    const to = isOutnumbered ? powerOfTwoAbove(nodes.length) : 2 * shards
+    // Another node may have raised the number while this one counted its series.
+    if (wantedShards(membership.table) !== shards) return
+    await membership.reshard(to)
+    logger.warn({ from: shards, to, nodes: nodes.length, series }, 'The hive has outgrown its shards, and splits them')
+  }
+
+  /** Notes whether a condition holds now, and returns whether it has held at every poll for `forMs`. */
+  #hasLasted(cause: 'nodes' | 'series', holds: boolean, forMs: number): boolean {
+    const nowMs = this.#deps.clock.monotonicMs()
+    this.#sinceMs[cause] = holds ? Math.min(nowMs, this.#sinceMs[cause]) : Infinity
+    return nowMs - this.#sinceMs[cause] >= forMs
+  }
+
+  /** The highest number of active series among the shards that this node leads. */
+  async #mostSeries(): Promise<number> {
+    const { membership, activeSeries } = this.#deps
+    let most = 0
+    for (const shard of membership.table.rows.keys())
+      if (leaderOf(membership, shard) === membership.number) most = Math.max(most, await activeSeries(shard))
+    return most
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#timer?.cancel()
+  }
+}

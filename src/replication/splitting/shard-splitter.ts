@@ -1,0 +1,143 @@
+// Begins splits, one at a time, while the table asks for more shards than the hive has. The leader of the shard that splits next appends a
+// marker to the shard's log: an empty record with twice the shard's modulus. Each replica splits when it reaches that record
+// (replica-split.ts), and one of their nodes then adds the child to the table (log-changes.ts). A marker has no effect on a replica that
+// already has its modulus, so any node may safely repeat one.
+import { nextToSplit, wantedShards } from '../../../cluster/placement/plan-splits.ts'
+import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
+import type { SharedLog } from '../../../cluster/ports.ts'
+import type { TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { markModulus, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { ShardId } from '../../model/ids.ts'
+import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { Clock, Timer } from '../../ports/clock.ts'
+import { diskSpaceOf, leaderOf, type Membership } from '../../../actors/membership/membership.ts'
+import { pollEveryMs } from '../../../actors/membership/timers.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { publisherEpochs } from '../../storage/shared/publishers.ts'
+import type { ShardReplicas } from '../replicas/shard-replicas.ts'
+
+export type ShardSplitterDependencies = Readonly<{
+  membership: Membership
+  workers: Pick<StorageWorkers, 'modulusOf' | 'receivedTo' | 'isFollowing'>
+  replicas: Pick<ShardReplicas, 'isInUse' | 'followsLog'>
+  log: Pick<SharedLog, 'append' | 'restart' | 'end'>
+  clock: Clock
+  logger: Logger
+}>
+
+/** The publisher id of markers. Its node number is above those of real nodes and of the ids that fenced-exit.ts resends records with. */
+const markerPublisher = (2 ** 20 + 1) * publisherEpochs
+
+export class ShardSplitter {
+  readonly #deps: ShardSplitterDependencies
+  /** The current and the wanted number of shards, and the table revision in which this node first saw that pair (see `#isAnnounced`). */
+  #seen = { shards: 0, wanted: 0, revision: 0 }
+  /** Why NATS refused this node's last attempt to create a stream or append a marker; '' if it did not. */
+  #failure = ''
+  #timer: Timer | null = null
+  #stopped = false
+
+  constructor(deps: ShardSplitterDependencies) {
+    this.#deps = deps
+    this.#later()
+  }
+
+  #later(): void {
+    if (!this.#stopped) this.#timer = this.#deps.clock.after(pollEveryMs, () => void this.#poll().finally(() => this.#later()))
+  }
+
+  /** A status message for users on the progress of the splits; [] if the hive has all its shards. */
+  progress(): string[] {
+    const { table } = this.#deps.membership
+    const shard = nextToSplit(table)
+    if (shard === null) return []
+    const why = this.#obstacle(shard) ?? this.#failure
+    return [`shards are splitting: ${table.rows.length} of ${wantedShards(table)} exist${why === '' ? '' : ` (${why})`}`]
+  }
+
+  /** What a shard's split waits for; null if it can begin. */
+  #obstacle(shard: ShardId): string | null {
+    const { membership } = this.#deps
+    const { rows, nodes } = membership.table
+    const down = nodes.filter(({ number, state }) => state !== 'left' && !membership.isAlive(number))
+    if (down.length > 0) return `waiting until ${down.map(({ name }) => name).join(' and ')} responds or is drained`
+    const { ready, learning, partial = [] } = rows[shard]!
+    const space = diskSpaceOf(membership)
+    const full = nodes.filter(({ number }) => ready.includes(number) && !space.fitsSplit(number, rows.length))
+    if (full.length > 0) return `waiting for disk space on ${full.map(({ name }) => name).join(' and ')}`
+    const isSettled = learning.length + partial.length === 0 && owedUntilMs(membership, shard) === -Infinity
+    return isSettled ? null : `waiting for a replica of shard ${shard}`
+  }
+
+  /**
+   * Whether all members have seen the table that asks for the next split. The marker must wait for this: only a writer that knows of the
+   * split spools the shard's records before it stops waiting for their acks, so that they reach the child even if the writer crashes
+   * (`spoolBeforeSplit` in hive-log.ts).
+   */
+  #isAnnounced(): boolean {
+    const { membership } = this.#deps
+    const { table } = membership
+    const [shards, wanted] = [table.rows.length, wantedShards(table)]
+    if (shards !== this.#seen.shards || wanted !== this.#seen.wanted) this.#seen = { shards, wanted, revision: table.revision }
+    return table.nodes.every(({ number, state }) => state === 'left' || membership.revisionOf(number) >= this.#seen.revision)
+  }
+
+  async #poll(): Promise<void> {
+    const { membership, workers, replicas, log, logger } = this.#deps
+    const { table, number, isPartitioned } = membership
+    if (table.split === undefined || isPartitioned) return
+    const total = table.rows.length
+    try {
+      // If NATS loses a log with a marker, the shard may continue from a replica that never received the marker, although the table already
+      // lists the child. Repeat the marker, so that this replica splits too.
+      for (const shard of table.rows.keys()) {
+        const isAtEnd = replicas.followsLog(shard) && workers.isFollowing(shard) && workers.receivedTo(shard) >= log.end(shard)
+        if (isAtEnd && (workers.modulusOf(shard) ?? Infinity) < modulusOf(shard, total)) await this.#mark(shard, modulusOf(shard, total))
+      }
+      const shard = nextToSplit(table)
+      const isDue = shard !== null && this.#isAnnounced() && this.#obstacle(shard) === null
+      if (isDue && leaderOf(membership, shard) === number && replicas.isInUse(shard) && workers.isFollowing(shard)) {
+        // Create the child's stream first: a split cannot be undone, so it must not begin if NATS has no room for that stream.
+        await log.restart(total, 1)
+        await this.#mark(shard, 2 * modulusOf(shard, total))
+      }
+      this.#failure = ''
+    } catch (thrown) {
+      if (!(thrown instanceof PromhiveError)) throw thrown
+      if (this.#failure !== messageOf(thrown)) logger.warn({ err: messageOf(thrown) }, 'Cannot split a shard now: retrying')
+      this.#failure = messageOf(thrown)
+    }
+  }
+
+  /**
+   * Called while this node's replica cannot split, usually because its disk filled after the split began. It applies no records meanwhile,
+   * so it becomes a learner, and another replica acks them. Never rejects.
+   */
+  async stepDown(shard: ShardId): Promise<void> {
+    const { membership } = this.#deps
+    const { number } = membership
+    const demoted = (row: TableRow): TableRow | null => {
+      const space = diskSpaceOf(membership)
+      const others = row.ready.filter((node) => node !== number)
+      if (!row.ready.includes(number) || !others.some((node) => membership.isAlive(node) && !space.isFull(node))) return null
+      return { ...row, ready: others, learning: [...row.learning, number] }
+    }
+    const row = membership.table.rows[shard]
+    // If NATS is unavailable, the next failed attempt to split calls this again.
+    if (row !== undefined && demoted(row) !== null) await membership.changeLogs?.(shard, demoted).catch(() => {})
+  }
+
+  async #mark(shard: ShardId, modulus: number): Promise<void> {
+    const { log, clock } = this.#deps
+    const marker = markModulus(new WriteBatchBuilder().encode(clock.nowMs()), modulus)
+    const outcome = await log.append(shard, marker, { publisher: markerPublisher, sequence: modulus })
+    if ('why' in outcome) throw new PromhiveError('UNAVAILABLE', `cannot append to shard ${shard}: ${outcome.why}`)
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#timer?.cancel()
+  }
+}

@@ -1,0 +1,72 @@
+// Makes this node's writer follow the splits of shards. A split takes effect at a marker in the parent's log (shard-splitter.ts), but the
+// writer learns of it only later, from the table. Until then it still appends the child's series to the parent's log, where the parent's
+// replicas ignore them. So when the table lists a child, the writer sends all unacked records of the parent to the child too.
+//
+// An ack lets the writer discard a record, so it is held back while the child may still need that record:
+//   - if the ack shows a split that the writer has not followed yet. Each ack carries the modulus of the replica that sent it.
+//   - while the parent's spooled records are being copied to a child (spool-split.ts).
+import { firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
+import type { ShardId } from '../../model/ids.ts'
+import { modulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import type { LogAppender } from '../../storage/main/appender.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+import type { OnApplied } from '../writing/record-acks.ts'
+
+export type SplitWriterDependencies = Readonly<{
+  membership: Pick<Membership, 'table'>
+  appender: Pick<LogAppender, 'shards' | 'split' | 'applied'>
+  hiveLog: Pick<HiveLog, 'use' | 'split' | 'applied'>
+}>
+
+export class SplitWriter {
+  readonly #deps: SplitWriterDependencies
+  /** By shard: the number of its children that have yet to get its spooled records. */
+  readonly #copying: number[] = []
+  /** The acks that are held back, in order of arrival. */
+  #held: Parameters<OnApplied>[] = []
+
+  constructor(deps: SplitWriterDependencies) {
+    this.#deps = deps
+    // The spool may have records that an earlier run of this node made before any of the splits, so repeat the copy for every child.
+    for (let child = firstShardsOf(deps.membership.table); child < deps.appender.shards; child++) this.#passOn(child, 0)
+    this.followTable()
+  }
+
+  /** Splits the appender's shards until they match the table. Must be called whenever the table changes. */
+  followTable(): void {
+    const { membership, appender, hiveLog } = this.#deps
+    while (appender.shards < membership.table.rows.length) {
+      const child = appender.shards
+      hiveLog.use(child, logOf(membership.table.rows[child]!))
+      this.#passOn(child, appender.split())
+    }
+    this.#release()
+  }
+
+  /** Copies the parent's records to a child. The appender itself sends the child those from `beforeSequence` on. */
+  #passOn(child: ShardId, beforeSequence: number): void {
+    const parent = parentOf(child)
+    const copied = this.#deps.hiveLog.split(parent, child, beforeSequence)
+    if (copied === null) return
+    this.#copying[parent] = (this.#copying[parent] ?? 0) + 1
+    void copied.then(() => {
+      this.#copying[parent]!--
+      this.#release()
+    })
+  }
+
+  /** Passes an ack on to the log and the appender, or holds it back. */
+  readonly onAck: OnApplied = (...ack) => {
+    const { appender, hiveLog } = this.#deps
+    const [shard, offset, refusals, isPartial, modulus] = ack
+    const isKnown = shard < appender.shards && modulus <= modulusOf(shard, appender.shards)
+    if (!isKnown || this.#copying[shard]! > 0) return void this.#held.push(ack)
+    hiveLog.applied(shard, offset)
+    appender.applied(shard, offset, refusals, isPartial)
+  }
+
+  #release(): void {
+    for (const ack of this.#held.splice(0)) this.onAck(...ack)
+  }
+}

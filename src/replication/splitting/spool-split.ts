@@ -1,0 +1,71 @@
+// When a shard splits, copies its records in this node's spool to the child's spool. A record from before the split has series of both
+// shards, but the parent's replicas now ignore those of the child, so the record must go to both logs.
+//
+// New records for the child must wait until the copy is complete: replicas drop a record as a duplicate if they have applied a later one
+// from the same publisher. For the same reason, it is harmless that a restart copies the records again.
+import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { Serial } from '../../base/serial.ts'
+import type { ShardId } from '../../model/ids.ts'
+import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { retryMs } from '../../../actors/membership/timers.ts'
+import type { HintedRecord } from '../../storage/shared/operations.ts'
+import type { Spool } from '../spooling/spool.ts'
+
+export type SpoolSplitDependencies = Readonly<{
+  spool: Pick<Spool, 'unapplied' | 'keepCopy' | 'show'>
+  /** Stores for the child the announcements that the copied records depend on (spooled-series.ts). */
+  saveSeries: (parent: ShardId, child: ShardId) => Promise<void>
+  clock: Clock
+  logger: Logger
+}>
+
+export class SpoolSplit {
+  readonly #deps: SpoolSplitDependencies
+  /** Runs one copy at a time, because a child must have its parent's records before they are copied to its own children. */
+  readonly #copies = new Serial()
+  readonly #pending = new Map<ShardId, Promise<void>>()
+  #isDiskFull = false
+
+  constructor(deps: SpoolSplitDependencies) {
+    this.#deps = deps
+  }
+
+  /** Whether the copy to this child is queued or running. */
+  isPending(child: ShardId): boolean {
+    return this.#pending.has(child)
+  }
+
+  /** Waits until the copy to this child has ended, and resolves with true. Gives up with false while copying waits for disk space. */
+  async whenCopied(child: ShardId): Promise<boolean> {
+    while (this.#pending.has(child) && !this.#isDiskFull) await Promise.race([this.#pending.get(child), this.#deps.clock.sleep(retryMs)])
+    return !this.#pending.has(child)
+  }
+
+  /** Copies the parent's unapplied spooled records, and then `later`: its unacked records that are not in its spool. Never rejects. */
+  copy(parent: ShardId, child: ShardId, later: readonly HintedRecord[]): Promise<void> {
+    const copied = this.#copies
+      .run(() => this.#copy(parent, child, later))
+      .catch((thrown: unknown) =>
+        this.#deps.logger.error({ parent, child, err: messageOf(thrown) }, 'Cannot read spooled records for a new shard'),
+      ) // prettier-ignore
+      .then(() => void this.#pending.delete(child))
+    this.#pending.set(child, copied)
+    return copied
+  }
+
+  async #copy(parent: ShardId, child: ShardId, later: readonly HintedRecord[]): Promise<void> {
+    const { spool, saveSeries, clock } = this.#deps
+    let copies = 0
+    const keep = async (record: HintedRecord): Promise<void> => {
+      if (modulusOfRecord(record.bytes) >= firstModulusOf(child)) return
+      if (copies++ === 0) await saveSeries(parent, child)
+      while ((this.#isDiskFull = (await spool.keepCopy(child, record)).kind !== 'ok')) await clock.sleep(retryMs)
+    }
+    for await (const record of spool.unapplied(parent, 0)) await keep(record)
+    for (const record of later) await keep(record)
+    if (copies > 0) void spool.show(child)
+  }
+}

@@ -1,0 +1,184 @@
+// Keeps queries and rules working while NATS accepts no records. This node sends its spooled records over HTTP to the in-sync and partial
+// replicas of their shard, as hinted records (hints) that queries can see. Each node gets them in order, with one request in flight at a
+// time. Requests are repeated, if need be without records, until the replicas have applied the spooled records from the log.
+//
+// A node holds hints in memory only, and loses them when it restarts. So each request names, in `after`, the last record of each shard that
+// was delivered to that node. If the node no longer has it, it gets all of the shard's unapplied spooled records again.
+import type { Clock, Timer } from '../../ports/clock.ts'
+import type { HintRequest, SpooledId, PeerRequest } from '../../../protocols/bus/peer-message.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import type { Spool } from './spool.ts'
+import { pollEveryMs, replyMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+
+export type HintSenderDependencies = Readonly<{
+  spool: Pick<Spool, 'isSettled' | 'unapplied'>
+  workers: Pick<StorageWorkers, 'requestOwner'>
+  peers: Readonly<{ request(node: NodeId, request: PeerRequest, timeoutMs: number): Promise<unknown> }>
+  membership: Membership
+  clock: Clock
+}>
+
+const triesMax = 4
+const retryMs = 100
+const requestBytesMax = 4 << 20
+
+/** The last record of a shard that a node has received, with its offset in the spool. */
+type Delivered = SpooledId & Readonly<{ offset: Offset }>
+/**
+ * The state of sending to one node. A delivery is a series of requests that sends it all spooled records that it lacks, and only one runs
+ * at a time. `delivered` is by shard. Callers that arrive during a delivery share the following one, and wait for `next`.
+ * `isUnresponsive`: the last attempt failed, so `send` does not wait for this node.
+ */
+type Recipient = {
+  readonly delivered: Map<number, Delivered>
+  next: PromiseWithResolvers<void> | null
+  isSending: boolean
+  isUnresponsive: boolean
+}
+
+export class HintSender {
+  readonly #deps: HintSenderDependencies
+  readonly #recipients = new Map<number, Recipient>()
+  #timer: Timer | null = null
+  #stopped = false
+
+  constructor(deps: HintSenderDependencies) {
+    this.#deps = deps
+    this.#poll()
+  }
+
+  /**
+   * Sends a shard's spooled records to its replicas, and resolves when they have them, or after `replyMs`. It does not wait for nodes that
+   * are down or whose last attempt failed.
+   */
+  async send(shard: ShardId): Promise<void> {
+    const { membership, clock } = this.#deps
+    const deliveries = this.#holders(shard).flatMap((node) => {
+      const delivered = this.#deliverTo(node)
+      return membership.isAlive(node) && !this.#recipients.get(node)!.isUnresponsive ? [delivered] : []
+    })
+    this.#pollLater()
+    const patience = Promise.withResolvers<void>()
+    const timer = clock.after(replyMs, patience.resolve)
+    await Promise.race([Promise.all(deliveries), patience.promise])
+    timer.cancel()
+  }
+
+  stop(): void {
+    this.#stopped = true
+    this.#timer?.cancel()
+  }
+
+  /** The nodes with an in-sync or partial replica of a shard. */
+  #holders(shard: ShardId): number[] {
+    const { ready, partial = [] } = this.#deps.membership.table.rows[shard]!
+    return [...ready, ...partial]
+  }
+
+  #spooledShards(): number[] {
+    const { membership, spool } = this.#deps
+    return [...membership.table.rows.keys()].filter((shard) => !spool.isSettled(shard))
+  }
+
+  #poll(): void {
+    const shards = this.#spooledShards()
+    for (const node of new Set(shards.flatMap((shard) => this.#holders(shard)))) void this.#deliverTo(node)
+    if (shards.length > 0) this.#pollLater()
+  }
+
+  #pollLater(): void {
+    if (this.#stopped) return
+    this.#timer ??= this.#deps.clock.after(pollEveryMs, () => {
+      this.#timer = null
+      this.#poll()
+    })
+  }
+
+  /** Resolves when the node has all records that are spooled now, or has failed to take them. */
+  #deliverTo(node: NodeId): Promise<void> {
+    let recipient = this.#recipients.get(node)
+    if (recipient === undefined)
+      this.#recipients.set(node, (recipient = { delivered: new Map(), next: null, isSending: false, isUnresponsive: false }))
+    const { promise } = (recipient.next ??= Promise.withResolvers())
+    if (!recipient.isSending) void this.#deliver(node, recipient)
+    return promise
+  }
+
+  async #deliver(node: NodeId, recipient: Recipient): Promise<void> {
+    const { membership, clock } = this.#deps
+    recipient.isSending = true
+    while (recipient.next !== null) {
+      const { resolve } = recipient.next
+      recipient.next = null
+      for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
+        try {
+          const skipped = new Set<ShardId>()
+          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped)));
+          recipient.isUnresponsive = false
+          break
+        } catch {
+          recipient.isUnresponsive = true
+          if (!membership.isAlive(node)) break
+          await clock.sleep(retryMs)
+        }
+      }
+      resolve()
+    }
+    recipient.isSending = false
+  }
+
+  /**
+   * Sends a node one request with records that it does not have yet. Returns whether another request should follow at once.
+   * @param skipped collects the shards of which the node has no replica, so that their records do not fill the following requests.
+   */
+  async #sendSome(node: NodeId, delivered: Map<number, Delivered>, skipped: Set<ShardId>): Promise<boolean> {
+    const { spool, workers, peers, membership } = this.#deps
+    const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node) && !skipped.has(shard))
+    if (shards.length === 0) return false
+    const records: HintRequest['records'][number][] = []
+    const after: SpooledId[] = []
+    const lasts = new Map<number, Delivered>()
+    let bytes = 0
+    for (const shard of shards) {
+      const last = delivered.get(shard)
+      if (last !== undefined) after.push(last)
+      for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
+        records.push({ shard, record })
+        lasts.set(shard, { shard, offset, publisher: record.publisher, sequence: record.sequence })
+        bytes += record.bytes.length
+        if (bytes > requestBytesMax) break
+      }
+      if (bytes > requestBytesMax) break
+    }
+    const request: HintRequest = { kind: 'early', records, after }
+    const response = node === membership.number ? addHints(workers, request) : peers.request(node, request, requestDeadlineMs)
+    const lacking = (await response) as readonly number[]
+    for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
+    // `lacking` lists the shards whose hints the node refused. If it had taken earlier hints of a shard, it has lost them, so start over.
+    // If it had taken none, it has yet to open its replica, so skip the shard until the next delivery.
+    const rewound = lacking.filter((shard) => delivered.delete(shard))
+    for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)
+    return rewound.length > 0 || bytes > requestBytesMax
+  }
+}
+
+/**
+ * The receiving side: passes the hints of a request to this node's storage workers.
+ * @returns the shards whose hints were refused, because this node has no replica or lacks an earlier record that `after` names.
+ */
+export async function addHints(workers: HintSenderDependencies['workers'], { records, after = [] }: HintRequest): Promise<number[]> {
+  const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
+  const isTaken = await Promise.all(
+    shards.map((shard) =>
+      workers.requestOwner(shard, operations.addHints, {
+        shard,
+        after: after.filter((one) => one.shard === shard),
+        records: records.flatMap((one) => (one.shard === shard ? [one.record] : [])),
+      }),
+    ),
+  )
+  return shards.filter((_, i) => !isTaken[i])
+}

@@ -1,0 +1,294 @@
+// Buffers this node's records on disk while NATS is unavailable, and sends them in order afterwards. After a lost response or a restart, a
+// record may be sent twice; shards drop duplicates. NATS may lose records that it has accepted, so a record stays until replicas have
+// applied it and had time to write it to their disks. Only `close` removes applied records without that wait.
+//
+// For each shard, the spool numbers its records by offsets of its own, which differ from those of the shared log (the shard's log in NATS).
+// Three spool offsets in ShardPosition divide the records, from oldest to newest:
+//
+//   removed (up to `trimmed`) │ acked (up to `applied`) │ accepted by NATS (up to `sent`) │ still to be sent
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { markSpooled } from '../../../protocols/bus/write-batch.ts'
+import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
+import type { AppendOutcome, Log, LogRecord } from '../../../cluster/ports.ts'
+import { logAfterMs, recentMs, retryMs } from '../../../actors/membership/timers.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+
+export type SpoolDependencies = Readonly<{
+  /** The spool, on this node's disk. */
+  log: Log
+  /** Size of the spool on disk. */
+  bytes: () => number
+  bytesMax: number
+  shards: number
+  /** Makes one attempt to append a record to the shared log. */
+  send: Log['append']
+  /** Makes a shard's spooled records visible to queries before NATS delivers them (hint-sender.ts). `keep` waits for this. */
+  show: (shard: ShardId) => Promise<void>
+  clock: Clock
+  logger: Logger
+}>
+
+/** The out-of-order window of spooled records. Samples that reach their shard later than this may be rejected as too old. */
+const lateWindowMs = 7 * 86_400_000
+
+/** One shard's position in the spool. */
+type ShardPosition = {
+  /** Spool offsets of the last record that NATS has accepted, and of the last that a replica has applied. */
+  sent: number
+  applied: Offset
+  /** Spool offset of the last record that was removed. */
+  trimmed: Offset
+  /** Number of records that `keep` is still writing to disk and that NATS has not accepted. They already count for `holds`. */
+  coming: number
+  /** The records between `applied` and `sent`, with their offsets in the shared log. */
+  taken: { spoolOffset: number; offset: Offset }[]
+  /** The highest offset of the shared log that has been acked. An ack may arrive before its record is in `taken`. */
+  acked: Offset
+  /** Incremented by `again`, so that sends and timers that began earlier can tell that sending has started over. */
+  generation: number
+  /** The id of the last record for which `keep` or `keepCopy` has succeeded. At a start, it is that of the last record on disk. */
+  newest: Promise<RecordId | null>
+}
+
+/** The id of a shard's last spooled record. Never rejects: an unreadable record is reported when it is sent. */
+async function lastOf(log: Log, shard: ShardId): Promise<RecordId | null> {
+  try {
+    for await (const { publisher, sequence } of log.read(shard, Math.max(log.first(shard), log.end(shard)))) return { publisher, sequence }
+  } catch {
+    return null
+  }
+  return null
+}
+
+/**
+ * Explains why a record cannot be sent after NATS' size limit was lowered. Its samples were already reported as stored, so the record waits
+ * for a higher limit instead of being dropped.
+ */
+export const whyTooBig = ({ length }: Uint8Array, bytesMax: number): string =>
+  `a record has ${length} bytes, but NATS now takes only ${bytesMax}: raise its max_payload`
+
+export class Spool {
+  readonly #deps: SpoolDependencies
+  readonly #positions: ShardPosition[] = []
+  readonly #sending = new Set<number>()
+  /** Why the last attempt to send failed. */
+  #why = ''
+  #hasWarned = false
+  #isWatched = false
+  #stopped = false
+
+  constructor(deps: SpoolDependencies) {
+    this.#deps = deps
+    for (let shard = 0; shard < deps.shards; shard++) this.#of(shard)
+  }
+
+  /** A shard's position, created on first use because splits add shards. Creating it starts sending what an earlier run left on disk. */
+  #of(shard: ShardId): ShardPosition {
+    const { log } = this.#deps
+    for (let next = this.#positions.length; next <= shard; next++) {
+      const before = log.first(next) - 1
+      const newest = lastOf(log, next)
+      this.#positions.push({ sent: before, applied: before, trimmed: before, coming: 0, taken: [], acked: 0, generation: 0, newest })
+      if (this.#waits(next)) this.#begin(next)
+    }
+    return this.#positions[shard]!
+  }
+
+  /** Whether spooled records of a shard are still to be sent. Newer records must then be spooled too, so that they stay in order. */
+  holds(shard: ShardId): boolean {
+    return this.#of(shard).coming > 0 || this.#waits(shard)
+  }
+
+  #waits(shard: ShardId): boolean {
+    return this.#of(shard).sent < this.#deps.log.end(shard)
+  }
+
+  /** Whether replicas have applied all spooled records of a shard. */
+  isSettled(shard: ShardId): boolean {
+    return this.#of(shard).applied === this.#deps.log.end(shard)
+  }
+
+  /** Whether all spooled records of a shard have been removed, so that none can be sent again. */
+  isTrimmed(shard: ShardId): boolean {
+    return this.#of(shard).trimmed === this.#deps.log.end(shard)
+  }
+
+  /** Whether NATS has accepted all records of all shards. They may still be on disk. */
+  get isEmpty(): boolean {
+    return !this.#positions.some((_, shard) => this.#waits(shard))
+  }
+
+  /** How many spooled records are still to be sent. */
+  get records(): number {
+    return this.#positions.reduce((sum, { sent }, shard) => sum + this.#deps.log.end(shard) - sent, 0)
+  }
+
+  /**
+   * Writes a record to the spool, from where it is sent in the background. Returns `full` if the spool exceeds its size limit.
+   * @param taken the record's offset in the shared log, if NATS has already accepted it and the spooled copy is only a backup.
+   */
+  async keep(
+    shard: ShardId,
+    record: Uint8Array,
+    id: Readonly<{ publisher: number; sequence: number }>,
+    taken: number | null = null,
+  ): Promise<AppendOutcome> {
+    const { log, bytes, bytesMax } = this.#deps
+    if (bytes() > bytesMax) return { kind: 'full', why: `NATS is down, and ${bytes()} bytes are spooled` }
+    // Other nodes may write newer samples to the shard while this record waits, so allow its samples to arrive out of order.
+    markSpooled(record, lateWindowMs)
+    const position = this.#of(shard)
+    const { generation } = position
+    if (taken === null) position.coming++
+    const outcome = await log.append(shard, record, id)
+    if (taken === null) position.coming--
+    if (outcome.kind !== 'ok') return outcome
+    if (taken !== null && position.generation === generation && position.sent === outcome.offset - 1) {
+      this.#accepted(shard, outcome.offset, taken)
+    } else {
+      this.#warnLater()
+      this.#begin(shard)
+    }
+    await this.#deps.show(shard)
+    position.newest = Promise.resolve({ publisher: id.publisher, sequence: id.sequence })
+    return outcome
+  }
+
+  /**
+   * Spools a copy of a parent shard's record for its child (spool-split.ts). The size limit does not apply: the parent's records are not
+   * removed until the copy is complete, so waiting for room could take forever.
+   */
+  async keepCopy(shard: ShardId, { bytes, publisher, sequence }: HintedRecord): Promise<AppendOutcome> {
+    const position = this.#of(shard)
+    const record = bytes.slice()
+    markSpooled(record, lateWindowMs)
+    const outcome = await this.#deps.log.append(shard, record, { publisher, sequence })
+    if (outcome.kind !== 'ok') return outcome
+    position.newest = Promise.resolve({ publisher, sequence })
+    this.#begin(shard)
+    return outcome
+  }
+
+  /** Makes a shard's spooled records visible to queries. */
+  show(shard: ShardId): Promise<void> {
+    return this.#deps.show(shard)
+  }
+
+  /** The id of the newest spooled record, by which a query checks that it sees all hinted records; null if replicas have applied all. */
+  async newest(shard: ShardId): Promise<RecordId | null> {
+    return this.isSettled(shard) ? null : this.#of(shard).newest
+  }
+
+  /** The spooled records that no replica has applied, limited to those after the spool offset `after`. */
+  unapplied(shard: ShardId, after: number): AsyncIterable<LogRecord> {
+    return this.#deps.log.read(shard, Math.max(after, this.#of(shard).applied) + 1)
+  }
+
+  /** Notes that NATS has accepted the record at `spoolOffset`, and has given it `offset` in the shared log. */
+  #accepted(shard: ShardId, spoolOffset: number, offset: Offset): void {
+    const position = this.#of(shard)
+    position.sent = spoolOffset
+    position.taken.push({ spoolOffset, offset })
+    this.applied(shard, position.acked)
+  }
+
+  /** Handles an ack up to `offset` of the shared log, and trims the spool accordingly after `recentMs`. */
+  applied(shard: ShardId, offset: Offset): void {
+    const position = this.#of(shard)
+    const { taken } = position
+    position.acked = Math.max(position.acked, offset)
+    if (taken.length === 0 || taken[0]!.offset > offset) return
+    const after = taken.findIndex((one) => one.offset > offset)
+    position.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
+    const { applied, generation } = position
+    this.#deps.clock.after(recentMs, () => void (position.generation === generation && !this.#stopped && this.#trim(shard, applied)))
+  }
+
+  async #trim(shard: ShardId, offset: Offset): Promise<void> {
+    const { log, logger } = this.#deps
+    const position = this.#of(shard)
+    if (offset <= position.trimmed) return
+    position.trimmed = offset
+    await log
+      .trim(shard, offset + 1)
+      .catch((thrown: unknown) => logger.warn({ shard, err: messageOf(thrown) }, 'Cannot remove spooled records'))
+  }
+
+  /**
+   * Treats the acked records that are still in the spool as unapplied, so that a following `again` resends them too. Called when a log is
+   * lost, because the replicas may have crashed before they wrote these records to disk.
+   */
+  unapply(shard: ShardId): void {
+    const position = this.#of(shard)
+    position.applied = position.trimmed
+  }
+
+  /** Resends all records that no replica has applied. Called when a shard's log has been replaced, or this process has been superseded. */
+  again(shard: ShardId): void {
+    const position = this.#of(shard)
+    position.sent = position.applied
+    position.taken = []
+    position.acked = 0
+    position.generation++
+    if (this.#waits(shard)) this.#begin(shard)
+  }
+
+  /** Warns only if NATS stays down: a lost response or a JetStream leader election needs no message. */
+  #warnLater(): void {
+    if (this.#isWatched) return
+    this.#isWatched = true
+    const { clock, logger } = this.#deps
+    clock.after(logAfterMs, () => {
+      this.#isWatched = false
+      if (this.isEmpty || this.#hasWarned || this.#stopped) return
+      this.#hasWarned = true
+      logger.warn({ why: this.#why }, 'NATS accepts no records: this node spools new samples on its disk')
+    })
+  }
+
+  #begin(shard: ShardId): void {
+    if (this.#sending.has(shard)) return
+    this.#sending.add(shard)
+    this.#send(shard)
+      .catch((thrown: unknown) =>
+        this.#deps.logger.error({ shard, err: messageOf(thrown) }, 'cannot send spooled records: they stay on disk'),
+      )
+      .finally(() => {
+        this.#sending.delete(shard)
+        if (!this.#hasWarned || !this.isEmpty) return
+        this.#hasWarned = false
+        this.#deps.logger.info({}, 'NATS has all spooled records')
+      })
+  }
+
+  async #send(shard: ShardId): Promise<void> {
+    const { log, send, clock } = this.#deps
+    const position = this.#of(shard)
+    while (this.#waits(shard)) {
+      const { generation } = position
+      for await (const { offset, bytes, publisher, sequence } of log.read(shard, position.sent + 1)) {
+        let taken: number | null = null
+        while (taken === null && position.generation === generation) {
+          if (this.#stopped) return
+          const outcome = await send(shard, bytes, { publisher, sequence })
+          if (outcome.kind === 'ok') taken = outcome.offset
+          else {
+            this.#why = outcome.kind === 'tooBig' ? whyTooBig(bytes, outcome.bytesMax) : outcome.why
+            await clock.sleep(retryMs)
+          }
+        }
+        // `again` was called meanwhile, so start over with the first unapplied record.
+        if (position.generation !== generation) break
+        this.#accepted(shard, offset, taken!)
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#stopped = true
+    await Promise.all(this.#positions.map(({ applied }, shard) => this.#trim(shard, applied)))
+    await this.#deps.log.close()
+  }
+}

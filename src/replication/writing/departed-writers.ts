@@ -1,0 +1,43 @@
+// Frees the series of nodes that have left the hive. Replicas keep a writer's open series in memory until they apply a record of the same
+// node with a newer epoch, which normally follows a restart. A node that is gone sends no such record. So once a removed node has been down
+// for six hours, the planner appends an empty record in its name, with a newer epoch, to each shard. Going through the log makes all
+// replicas release the series at the same offset.
+import { every, type Clock } from '../../ports/clock.ts'
+import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import type { Log } from '../../../cluster/ports.ts'
+import { isPlanner, type Membership } from '../../../actors/membership/membership.ts'
+import { abandonedMs } from '../../../actors/membership/timers.ts'
+import { publisherEpochs } from '../../storage/shared/publishers.ts'
+import type { NodeId } from '../../model/ids.ts'
+
+export type DepartedWritersDependencies = Readonly<{ membership: Membership; log: Pick<Log, 'append'>; clock: Clock }>
+
+const downMsMin = 6 * 3_600_000
+
+/** Checks periodically for departed nodes. Returns a function that stops the checks. */
+export function releaseDepartedWriters(deps: DepartedWritersDependencies): () => void {
+  const { membership, clock } = deps
+  const done = new Set<NodeId>()
+  const poll = async (): Promise<void> => {
+    for (const { number, state } of membership.table.nodes) {
+      if (state !== 'left' || membership.sinceHeartbeatMs(number) < downMsMin) done.delete(number)
+      else if (isPlanner(membership) && !done.has(number)) {
+        // An epoch is the start time of a process in seconds. The middle of the last six hours is after the node's last start, so it
+        // supersedes that run. It is also before any future start, so replicas would still accept the node's records if it returned.
+        const epoch = Math.floor((clock.nowMs() - downMsMin / 2) / 1000)
+        if (await supersede(number * publisherEpochs + epoch, deps)) done.add(number)
+      }
+    }
+  }
+  return every(clock, abandonedMs, () => void poll())
+}
+
+/**
+ * Appends an empty record as `publisher` to each shard. Replicas then release the series of the same node's earlier epochs, and refuse
+ * further records from those epochs. Returns whether NATS accepted all the records.
+ */
+export async function supersede(publisher: number, { membership, log, clock }: DepartedWritersDependencies): Promise<boolean> {
+  const empty = new WriteBatchBuilder().encode(clock.nowMs())
+  const outcomes = await Promise.all(membership.table.rows.map((_, shard) => log.append(shard, empty, { publisher, sequence: 1 })))
+  return outcomes.every(({ kind }) => kind === 'ok')
+}

@@ -1,0 +1,104 @@
+// What a fenced process does before it exits. It takes no more writes, but it may hold acknowledged samples that exist nowhere else. How it
+// saves them depends on why it is fenced:
+//
+//   superseded   A newer incarnation of its node has started, so replicas refuse its records. It resends the unacked ones under an alias:
+//                a publisher id that belongs to no node.
+//   displaced    Its hive must join an older one of the same name. It seals its replicas and its unacked records as blocks
+//                (sealed-blocks.ts), which the older hive imports once the node has joined it.
+//
+// The nodes of a displaced hive need not coordinate this. Each record is either still with its writer, or was acked by a replica that had
+// not been fenced yet. Writers and replicas both seal what they have, so no record is left out.
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { Random } from '../../ports/random.ts'
+import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
+import type { SharedLog } from '../../../cluster/ports.ts'
+import type { Fence } from '../../../actors/membership/member-machine.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import type { LogAppender } from '../../storage/main/appender.ts'
+import type { StorageWorkers } from '../../storage/main/workers.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import { publisherEpochs } from '../../storage/shared/publishers.ts'
+import { supersede } from './departed-writers.ts'
+import type { HiveLog } from './hive-log.ts'
+import { seal, type SealDependencies } from '../replicas/sealed-blocks.ts'
+import { retryMs } from '../../../actors/membership/timers.ts'
+
+export type FencedExitDependencies = Readonly<{
+  membership: Membership
+  appender: LogAppender
+  workers: StorageWorkers
+  hiveLog: HiveLog
+  log: SharedLog
+  disk: Disk
+  clock: Clock
+  random: Random
+  logger: Logger
+  dataDirectory: string
+  origin: SealDependencies['origin']
+}>
+
+/** The node number of an alias is random, between this value and twice this value. No real node has such a high number. */
+const aliasNodes = 2 ** 19
+
+/** Waits until this process is fenced, saves its samples, and resolves when it may exit. */
+export async function fencedExit(deps: FencedExitDependencies): Promise<Fence> {
+  const { membership, appender } = deps
+  // Fence the appender in the change handler, not after the `await`, so that no append succeeds once this process knows that it is fenced.
+  const kind = await new Promise<Fence>((resolve) => {
+    const check = (): void => {
+      if (membership.fence === null) return
+      unwatch()
+      appender.fence(membership.fence.why)
+      resolve(membership.fence.kind)
+    }
+    const unwatch = membership.onChange(check)
+    check()
+  })
+  await (kind === 'superseded' ? resendRecords(deps) : sealSamples(deps))
+  return kind
+}
+
+/** For a superseded process: resends its unacked records under an alias, and waits until NATS has accepted all of them. */
+async function resendRecords({ membership, appender, hiveLog, log, clock, random }: FencedExitDependencies): Promise<void> {
+  const alias = (aliasNodes + Math.floor(random.next() * aliasNodes)) * publisherEpochs + (appender.publisher % publisherEpochs)
+  await hiveLog.resendAs(alias)
+  // If a shard has split, its child needs the resent records too. This process gets no acks, which would tell it of a split. So it must
+  // read the table again, and may finish only if that shows no new shard and no pending split.
+  const knowsAllShards = async (): Promise<boolean> => {
+    const { shards } = appender
+    return (await membership.refresh().then(() => true, () => false)) && shards === appender.shards && nextToSplit(membership.table) === null // prettier-ignore
+  }
+  await appender.drain()
+  while (!(await hiveLog.isFlushed()) || !(await knowsAllShards())) {
+    await clock.sleep(retryMs)
+    await appender.drain()
+  }
+  // Nobody will write under the alias again. An empty record with its next epoch makes the replicas release its open series.
+  await supersede(alias + 1, { membership, log, clock })
+}
+
+/** For a process of a displaced hive: writes its replicas and unacked records as blocks, and retries until that succeeds. */
+async function sealSamples(deps: FencedExitDependencies): Promise<void> {
+  const { membership, appender, workers, hiveLog, clock, logger } = deps
+  const write = async (directory: string): Promise<void> => {
+    const shards = [...membership.table.rows.keys()]
+    // Wait until the replicas have replayed the records on their disk, so that the blocks include those. `positionOf` is null until then.
+    while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null)) await clock.sleep(retryMs)
+    for (const shard of shards)
+      await workers.requestOwner(shard, operations.sealRecords, { shard, records: await hiveLog.unapplied(shard), directory })
+    await workers.snapshotTo(directory, false)
+  }
+  await appender.drain()
+  for (let logged = ''; ; await clock.sleep(retryMs)) {
+    try {
+      return await seal(deps, write)
+    } catch (thrown) {
+      if (messageOf(thrown) !== logged)
+        logger.error({ err: messageOf(thrown) }, 'Cannot write the samples of this node as blocks: retrying')
+      logged = messageOf(thrown)
+    }
+  }
+}

@@ -1,0 +1,267 @@
+// A local write-ahead log of the records that this node's replicas have received since their last snapshots. NATS has them too, but may
+// lose them while all replicas of a shard are down. Writes are batched, normally ten a second. A file is removed once snapshots cover all
+// its records.
+//
+//   ‹directory›/NNNNNNNN.records     magic 'PHRR', version 1, parts …
+//   part    length u32 │ CRC-32 of the entries u32 │ entries
+//   entry   length of the bytes u32 │ shard u32 │ offset f64 │ publisher f64 │ sequence f64 │ bytes
+import { ByteWriter } from '../../base/bytes.ts'
+import { crc32 } from '../../base/crc32.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { freeColumn } from '../../base/short-lived-columns.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { makeDurableDirectory, type Disk, type DiskFile } from '../../ports/disk.ts'
+import type { LogRecord } from '../../../cluster/ports.ts'
+import { pollEveryMs } from '../../../actors/membership/timers.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+
+export type ReceivedRecordsDependencies = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
+
+/** How long a record normally waits in memory. Meanwhile the node that appended it can resend it (recent-records.ts). */
+export const writeEveryMs = 100
+/** Callers of `writeSoon` within this time share one write. */
+const writeSoonMs = 20
+const magic = 0x52524850
+const version = 1
+const partHeadBytes = 8
+const entryHeadBytes = 32
+/** A new file begins at this size. Only whole files are removed, so smaller ones free their space sooner. */
+const fileBytesDefault = 16 << 20
+/**
+ * Above `waitingBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new ones are not stored.
+ */
+const waitingBytes = 1 << 20
+const waitingBytesMax = 64 << 20
+
+type Entry = LogRecord & Readonly<{ shard: ShardId }>
+/** A file on disk. `lasts` has the offset of each shard's last record in it, until a snapshot covers that record. */
+type Written = { readonly path: string; readonly lasts: Map<number, number> }
+type Open = { readonly file: DiskFile; size: number; readonly written: Written }
+
+export class ReceivedRecords {
+  readonly #deps: ReceivedRecordsDependencies
+  /** The oldest first. */
+  readonly #files: Written[] = []
+  /** By shard: the offset of the last record received. At a start, it is read from the files. */
+  readonly #lasts = new Map<number, number>()
+  /** By shard: the last offset that a snapshot covers. */
+  readonly #saved = new Map<number, number>()
+  #next = emptyPart()
+  #spare = emptyPart()
+  #open: Open | null = null
+  #number = 0
+  #isWaiting = false
+  #hasFailed = false
+  #writing: Promise<void> = Promise.resolve()
+  #soon: Promise<void> | null = null
+  /** Whether the disk had no such files at this start, so that they cannot restore what the replicas received before a crash. */
+  readonly isNew: boolean
+
+  constructor(deps: ReceivedRecordsDependencies) {
+    this.#deps = deps
+    const { disk, directory } = deps
+    makeDurableDirectory(disk, directory)
+    for (const name of disk.list(directory).filter((name) => name.endsWith('.records'))) {
+      this.#number = Math.max(this.#number, Number.parseInt(name, 10) || 0)
+      const written = { path: `${directory}/${name}`, lasts: this.#lastsOf(`${directory}/${name}`) }
+      for (const [shard, offset] of written.lasts) this.#lasts.set(shard, Math.max(offset, this.#lasts.get(shard) ?? 0))
+      this.#files.push(written)
+    }
+    this.isNew = this.#files.length === 0
+  }
+
+  #lastsOf(path: string): Map<number, number> {
+    const lasts = new Map<number, number>()
+    try {
+      this.#forEachEntry(path, ({ shard, offset }) => lasts.set(shard, offset))
+    } catch (thrown) {
+      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot read the records that this node’s replicas received before this start')
+    }
+    return lasts
+  }
+
+  /** Stores a record that has arrived for the replica of a shard. Copies its bytes. */
+  take(shard: ShardId, { offset, publisher, sequence, bytes }: LogRecord): void {
+    // Skip records that are read again after a node or worker restart, and all records while the disk is too slow.
+    if (offset <= (this.#lasts.get(shard) ?? 0) || this.#next.length > waitingBytesMax) return
+    this.#lasts.set(shard, offset)
+    const next = this.#next
+    next.u32(bytes.length)
+    next.u32(shard)
+    next.f64(offset)
+    next.f64(publisher)
+    next.f64(sequence)
+    next.raw(bytes)
+    if (next.length > waitingBytes && !this.#hasFailed) void this.write()
+    this.#writeLater()
+  }
+
+  #writeLater(): void {
+    if (this.#isWaiting) return
+    this.#isWaiting = true
+    this.#deps.clock.after(this.#hasFailed ? pollEveryMs : writeEveryMs, () => {
+      this.#isWaiting = false
+      void this.write()
+    })
+  }
+
+  /** Calls `write` after a short delay, so that many callers can share one write. */
+  writeSoon(): Promise<void> {
+    return (this.#soon ??= this.#deps.clock.sleep(writeSoonMs).then(() => {
+      this.#soon = null
+      return this.write()
+    }))
+  }
+
+  /** Resolves when the records that `take` has accepted so far are on disk, or the write has failed. */
+  write(): Promise<void> {
+    return (this.#writing = this.#writing.then(() => this.#write()))
+  }
+
+  async #write(): Promise<void> {
+    const part = this.#next
+    if (part.length === partHeadBytes) return
+    this.#next = this.#spare
+    this.#spare = part
+    const bytes = part.written()
+    part.view.setUint32(0, part.length - partHeadBytes, true)
+    part.view.setUint32(4, crc32(bytes.subarray(partHeadBytes)), true)
+    try {
+      const open = (this.#open ??= await this.#begin())
+      await open.file.writeSynced([bytes], open.size)
+      open.size += part.length
+      for (const { shard, offset } of entriesIn(bytes, partHeadBytes))
+        if (offset > (this.#saved.get(shard) ?? 0)) open.written.lasts.set(shard, offset)
+      if (open.size > (this.#deps.fileBytes ?? fileBytesDefault)) this.#end()
+      this.#hasFailed = false
+      part.length = partHeadBytes
+    } catch (thrown) {
+      // Readers stop at a torn write, so the next write must go to a new file.
+      this.#end()
+      if (!this.#hasFailed) this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot write the records that this node’s replicas of shards receive: only the NATS servers have them now') // prettier-ignore
+      this.#hasFailed = true
+      // Retry this part, followed by the records that have arrived since.
+      part.raw(this.#next.written().subarray(partHeadBytes))
+      this.#next.length = partHeadBytes
+      this.#spare = this.#next
+      this.#next = part
+      this.#writeLater()
+    }
+  }
+
+  async #begin(): Promise<Open> {
+    const { disk, directory } = this.#deps
+    const path = `${directory}/${String(++this.#number).padStart(8, '0')}.records`
+    const written = { path, lasts: new Map<number, number>() }
+    const file = disk.open(path, 'create')
+    this.#files.push(written)
+    const head = new ByteWriter(8)
+    head.u32(magic)
+    head.u32(version)
+    try {
+      await file.writeSynced([head.written()], 0)
+      await disk.syncNames(directory)
+    } catch (thrown) {
+      file.close()
+      throw thrown
+    }
+    return { file, size: head.length, written }
+  }
+
+  #end(): void {
+    this.#open?.file.close()
+    this.#open = null
+  }
+
+  /** Called when a snapshot covers a shard up to `offset`. Removes the files that are no longer needed. */
+  saved(shard: ShardId, offset: Offset): void {
+    this.#saved.set(shard, offset)
+    for (const written of this.#files.slice()) {
+      const { lasts } = written
+      if ((lasts.get(shard) ?? Infinity) <= offset) lasts.delete(shard)
+      // The newest file may still grow.
+      if (lasts.size === 0 && written !== this.#files.at(-1)) this.#remove(written)
+    }
+  }
+
+  #remove(written: Written): void {
+    this.#files.splice(this.#files.indexOf(written), 1)
+    try {
+      this.#deps.disk.remove(written.path)
+    } catch (thrown) {
+      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot remove records that are in a snapshot')
+    }
+  }
+
+  /** Forgets a shard whose replica is gone: a later replica may begin at another offset. */
+  forget(shard: ShardId): void {
+    this.saved(shard, Infinity)
+    this.#saved.delete(shard)
+    this.#lasts.delete(shard)
+  }
+
+  /** Yields a shard's records, starting at the offset `from`. Stops at the first offset that is missing. */
+  async *read(shard: ShardId, from: Offset): AsyncGenerator<LogRecord, void, undefined> {
+    if ((this.#lasts.get(shard) ?? 0) < from) return
+    await this.write()
+    let next = from
+    for (const { path, lasts } of this.#files.slice()) {
+      if ((lasts.get(shard) ?? 0) < next) continue
+      // At a start, all shards read at once. Each copies only its own records, so that it does not hold the whole file while it yields.
+      const records: LogRecord[] = []
+      this.#forEachEntry(path, ({ shard: its, ...record }) => {
+        if (its === shard && record.offset === next + records.length) records.push({ ...record, bytes: record.bytes.slice() })
+      })
+      next += records.length
+      yield* records
+    }
+  }
+
+  /** Calls `visit` for each entry of a file. `visit` must copy the bytes that it keeps, because the file's memory is freed afterwards. */
+  #forEachEntry(path: string, visit: (entry: Entry) => void): void {
+    const file = this.#deps.disk.read(path)
+    for (const entry of entriesOf(file)) visit(entry)
+    // A small file may share its buffer with other data, and must not be freed then.
+    if (file.byteLength === file.buffer.byteLength) freeColumn(file)
+  }
+
+  async close(): Promise<void> {
+    await this.write()
+    this.#end()
+  }
+}
+
+function emptyPart(): ByteWriter {
+  const part = new ByteWriter(16 << 10)
+  part.length = partHeadBytes
+  return part
+}
+
+/** The entries of a whole file, up to the first incomplete write. */
+function* entriesOf(file: Uint8Array): Generator<Entry, void, undefined> {
+  const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
+  if (file.length < 8 || view.getUint32(0, true) !== magic || view.getUint32(4, true) !== version) return
+  for (let at = 8; at + partHeadBytes <= file.length;) {
+    const from = at + partHeadBytes
+    const end = from + view.getUint32(at, true)
+    if (end === from || end > file.length || crc32(file.subarray(from, end)) !== view.getUint32(at + 4, true)) return
+    yield* entriesIn(file.subarray(0, end), from)
+    at = end
+  }
+}
+
+function* entriesIn(bytes: Uint8Array, from: number): Generator<Entry, void, undefined> {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  for (let at = from; at < bytes.length;) {
+    const end = at + entryHeadBytes + view.getUint32(at, true)
+    yield {
+      shard: view.getUint32(at + 4, true),
+      offset: view.getFloat64(at + 8, true),
+      publisher: view.getFloat64(at + 16, true),
+      sequence: view.getFloat64(at + 24, true),
+      bytes: bytes.subarray(at + entryHeadBytes, end),
+    }
+    at = end
+  }
+}

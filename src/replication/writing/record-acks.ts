@@ -1,0 +1,185 @@
+// Sends and receives acks. After applying a record, the shard leader sends its writer an ack that lists the rejected samples. Only then is
+// the append complete, so a later query to the leader sees the samples.
+//
+// Two rules cover a change of leader:
+// - The old leader keeps sending acks for a while. The new one may still have many records to apply, and writers would wait for it.
+// - The new leader holds its acks while the old one may still believe that it leads. An old leader that was just partitioned still serves
+//   queries but gets no new records, so its responses would lack acknowledged samples without a warning.
+//
+// Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack has the epoch of the
+// node's newest incarnation that the replica has seen. An older incarnation learns from it that it is superseded, and ignores the ack.
+import type { Bus } from '../../../cluster/ports.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { acknowledgerOf, type Membership } from '../../../actors/membership/membership.ts'
+import { publisherEpochs } from '../../storage/shared/publishers.ts'
+import { supersededBy } from '../../storage/shared/refusals.ts'
+import type { HiveLog } from './hive-log.ts'
+import { ackGraceMs, busyPollMs, heartbeatDueMs, unresponsiveMs } from '../../../actors/membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+
+/**
+ * `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject.
+ * `modulus`: tells which series the replica has; 1 if the hive has never split. If the shard was split after the record was written, the
+ * ack covers only the series that stayed in the shard (split-writer.ts).
+ */
+export type OnApplied = (shard: ShardId, offset: Offset, refusals: Uint32Array | null, isPartial: boolean, modulus: number) => void
+type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, isPartial: boolean, modulus: number]
+/**
+ * One message with acks for one writer. `offsets` has two numbers for each ack: shard and offset.
+ * `refusals` (rejected samples) and `partial` (acks from partial replicas) name an ack by the index of its shard in `offsets`.
+ * `moduli[n]` belongs to the nth ack, and is 1 if it is missing.
+ * `epoch` is that of the writer's newest incarnation; older versions omit it.
+ */
+type AckBatch = { epoch?: number; offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[]; moduli?: number[] }
+
+/** Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS. */
+const batchBytesMax = 256 << 10
+/**
+ * The longest that an ack is held. By then a partitioned old leader has stepped down. One whose heartbeats still say that it leads is
+ * connected, so it receives the records too.
+ */
+const claimedMsMax = unresponsiveMs + 1_000
+
+const subjectOf = (node: NodeId): string => `hive.applied.${node}`
+
+export class RecordAcks {
+  readonly #bus: Bus
+  readonly #membership: Membership
+  readonly #clock: Clock
+  readonly #log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>
+  /** By shard: when this node last sent an ack as its leader. */
+  readonly #leaderMs: number[] = []
+  readonly #unsubscribe: () => void
+  readonly #waiting = new Map<number, AckBatch>()
+  /** Acks of records that were applied while this node was partitioned. They wait until heartbeats can show who leads. */
+  readonly #unsure: Applied[] = []
+  /** By shard: acks that wait for an old leader to step down. They stay in order, because an ack also completes all earlier records. */
+  readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
+  /** By shard: the last ack that waits for a write. One that overtook it would complete its record without the rejections. */
+  readonly #afterWrite = new Map<number, Promise<void>>()
+  #onApplied: OnApplied = () => {}
+
+  constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>) {
+    this.#log = log
+    this.#clock = clock
+    this.#bus = bus
+    this.#membership = membership
+    this.#unsubscribe = bus.subscribe(subjectOf(membership.number), ({ body }) => {
+      const { epoch = 0, offsets, refusals, partial = [], moduli } = body as AckBatch
+      if (!this.#isCurrent(epoch)) return
+      const refused = new Map(refusals)
+      const unsure = new Set(partial)
+      for (let i = 0; i < offsets.length; i += 2)
+        this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, unsure.has(i), moduli?.[i / 2] ?? 1)
+    })
+  }
+
+  /** Notes an epoch of this node that a replica has seen, which may fence this process. Returns false if the process is fenced. */
+  #isCurrent(epoch: number): boolean {
+    this.#membership.noteEpoch(epoch)
+    return this.#membership.fence === null
+  }
+
+  /** Sets the handler for acks of this node's own records. */
+  onAck(onApplied: OnApplied): void {
+    this.#onApplied = onApplied
+  }
+
+  /** Whether this node currently sends acks for a shard. */
+  acknowledges(shard: ShardId): boolean {
+    return (
+      acknowledgerOf(this.#membership, shard) === this.#membership.number || this.#clock.monotonicMs() - this.#leaderMs[shard]! < ackGraceMs
+    )
+  }
+
+  /** Called when a local replica has applied a record. Sends the ack, after `written`, if this node is responsible for it. */
+  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus = 1, written?: Promise<void>): void {
+    const previous = this.#afterWrite.get(shard)
+    if (written === undefined && previous === undefined) return this.#whenSure(shard, offset, refusals, publisher, modulus)
+    const passed: Promise<void> = Promise.all([previous, written]).then(() => {
+      if (this.#afterWrite.get(shard) === passed) this.#afterWrite.delete(shard)
+      this.#whenSure(shard, offset, refusals, publisher, modulus)
+    })
+    this.#afterWrite.set(shard, passed)
+  }
+
+  #whenSure(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void {
+    const { table, number } = this.#membership
+    const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number), modulus]
+    if (!this.#membership.isPartitioned && this.#unsure.length === 0) return this.#whenUnclaimed(record)
+    // Without heartbeats, this node cannot know whether it is the leader. After a reconnect, they arrive within a second.
+    if (this.#unsure.push(record) === 1)
+      this.#clock.after(heartbeatDueMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one)))
+  }
+
+  #whenUnclaimed(record: Applied): void {
+    const [shard] = record
+    const held = this.#held.get(shard)
+    if (held === undefined && !this.#mustWait(shard)) return this.#appliedNow(...record)
+    const one = { record, sinceMs: this.#clock.monotonicMs() }
+    if (held !== undefined) return void held.push(one)
+    this.#held.set(shard, [one])
+    this.#releaseLater(shard)
+  }
+
+  #releaseLater(shard: ShardId): void {
+    this.#clock.after(busyPollMs, () => {
+      const held = this.#held.get(shard)!
+      const untilMs = this.#mustWait(shard) ? this.#clock.monotonicMs() - claimedMsMax : Infinity
+      const due = held.splice(0, held.findLastIndex(({ sinceMs }) => sinceMs <= untilMs) + 1)
+      if (held.length > 0) this.#releaseLater(shard)
+      else this.#held.delete(shard)
+      for (const { record } of due) this.#appliedNow(...record)
+    })
+  }
+
+  #mustWait(shard: ShardId): boolean {
+    return acknowledgerOf(this.#membership, shard) === this.#membership.number && this.#mayBeClaimed(shard)
+  }
+
+  /**
+   * Whether another node may still act as leader. Normally its heartbeats say so. But just after a NATS failure, their absence proves
+   * nothing: this node and its NATS server may have been the ones that were cut off, while a peer that looked dead led the shard.
+   */
+  #mayBeClaimed(shard: ShardId): boolean {
+    const { table, number } = this.#membership
+    if (this.#membership.isClaimed(shard)) return true
+    if (this.#log.sinceFailureMs >= unresponsiveMs) return false
+    const { ready } = table.rows[shard]!
+    if (ready[0] !== number) return true
+    // This node is the preferred leader. A peer took over only if the outage was long, and then that peer still looks dead from here.
+    return this.#log.sureMs < unresponsiveMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
+  }
+
+  #appliedNow(...[shard, offset, refusals, publisher, isPartial, modulus]: Applied): void {
+    const { number, fence } = this.#membership
+    // A fenced process leaves the hive with its replicas. Without an ack, writers keep their records for the next leader.
+    if (fence !== null) return
+    const nowMs = this.#clock.monotonicMs()
+    if (acknowledgerOf(this.#membership, shard) === number) this.#leaderMs[shard] = nowMs
+    else if (!(nowMs - this.#leaderMs[shard]! < ackGraceMs)) return
+    const writer = Math.floor(publisher / publisherEpochs)
+    const epoch = supersededBy(refusals) || publisher % publisherEpochs
+    if (writer === number) return this.#isCurrent(epoch) ? this.#onApplied(shard, offset, refusals, isPartial, modulus) : undefined
+    if (writer === 0) return
+    const waitingBytes = this.#waiting.get(writer)?.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0) ?? 0
+    if (waitingBytes > 0 && waitingBytes + (refusals?.byteLength ?? 0) > batchBytesMax) this.#send()
+    if (this.#waiting.size === 0) queueMicrotask(() => this.#send())
+    let acks = this.#waiting.get(writer)
+    if (acks === undefined) this.#waiting.set(writer, (acks = { offsets: [], refusals: [] }))
+    acks.epoch = Math.max(acks.epoch ?? 0, epoch)
+    if (refusals !== null) acks.refusals.push([acks.offsets.length, refusals])
+    if (isPartial) (acks.partial ??= []).push(acks.offsets.length)
+    if (modulus > 1) (acks.moduli ??= [])[acks.offsets.length / 2] = modulus
+    acks.offsets.push(shard, offset)
+  }
+
+  #send(): void {
+    for (const [writer, acks] of this.#waiting) this.#bus.publish(subjectOf(writer), { body: acks })
+    this.#waiting.clear()
+  }
+
+  stop(): void {
+    this.#unsubscribe()
+  }
+}

@@ -1,0 +1,53 @@
+// Trims the shard logs in NATS, by removing the records that no node needs any more. Every node periodically publishes the first offset
+// that it still needs of each shard. The first node in the table's list of a shard's in-sync replicas then trims the log up to the lowest
+// offset of all in-sync replicas and learners, once each of them has published one.
+//
+// While the trimming node is down, no other takes over: its own replica will need the log to catch up, unless the planner replaces it.
+import { smallest } from '../../base/extremes.ts'
+import { every, type Clock } from '../../ports/clock.ts'
+import type { Bus, SharedLog } from '../../../cluster/ports.ts'
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { abandonedMs, housekeepingEveryMs } from '../../../actors/membership/timers.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+
+const subject = 'hive.needs'
+
+/** A node's message with the first offset that it still needs of each shard's log. */
+type Needs = Readonly<{ node: NodeId; needs: readonly (readonly [shard: ShardId, offset: Offset])[] }>
+
+export type TrimmingDependencies = Readonly<{
+  bus: Bus
+  clock: Clock
+  membership: Membership
+  log: Pick<SharedLog, 'trim' | 'first' | 'refresh'>
+  /** The first offset that this node needs for its replica or for remote write; undefined if it has no replica, or does not know yet. */
+  needed: (shard: ShardId) => Offset | undefined
+}>
+
+/** Starts publishing offsets and trimming logs, and returns a function that stops both. */
+export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDependencies): () => void {
+  const byNode = new Map<NodeId, ReadonlyMap<ShardId, Offset>>()
+  const hear = ({ node, needs }: Needs): void => void byNode.set(node, new Map(needs))
+  const unsubscribe = bus.subscribe(subject, ({ body }) => hear(body as Needs))
+  const stop = every(clock, housekeepingEveryMs, () => {
+    const { number, table, fence } = membership
+    // A fenced process must not report offsets for its node, because a newer process of that node may need other records.
+    if (fence !== null) return
+    const needs = table.rows.flatMap((_, shard) => (needed(shard) === undefined ? [] : [[shard, needed(shard)!] as const]))
+    hear({ node: number, needs })
+    bus.publish(subject, { body: { node: number, needs } satisfies Needs })
+    for (const [shard, { ready: listed, learning, verified }] of table.rows.entries()) {
+      // A node that is down stays listed while the other replicas cannot be verified. That must not fill the NATS servers.
+      const ready = listed.filter((node) => verified === undefined || node === number || membership.sinceHeartbeatMs(node) < abandonedMs)
+      const before = smallest([...ready, ...learning].map((node) => byNode.get(node)?.get(shard) ?? 0))
+      if (before <= log.first(shard)) continue
+      if (ready[0] === number) void log.trim(shard, before)
+      // The other replicas keep their decisions on records until they learn that the log no longer has these.
+      else if (ready.includes(number)) log.refresh(shard).catch(() => {})
+    }
+  })
+  return () => {
+    stop()
+    unsubscribe()
+  }
+}

@@ -1,0 +1,66 @@
+// A record whose answer is overdue is spooled, and acknowledged. The first copy of it may still arrive, after newer samples of others: then
+// its samples are late, and are taken from the copy that was spooled.
+import { expect, it } from 'vitest'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { encodeLabels } from '../../../src/model/label-bytes.ts'
+import { ByteWriter } from '../../../src/base/bytes.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
+import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
+import { Head } from '../../../src/tsdb/head/head.ts'
+import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
+import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { HiveLog } from '../../../src/replication/writing/hive-log.ts'
+import { Spool } from '../../../src/replication/spooling/spool.ts'
+import { countsLength } from '../../../src/storage/shared/counts.ts'
+import { publisherEpochs } from '../../../src/storage/shared/publishers.ts'
+import { Shard } from '../../../src/storage/worker/shard.ts'
+
+it('has the samples of a record that was sent, spooled and came late', async () => {
+  const startMs = 1.7e12
+  const clock = simulatedClock(startMs)
+  const disk = simulatedDisk(seededRng(1))
+  const head = new Head(new ChunkStore(disk, (n) => `/chunks-${n}`), { samplesPerChunk: 10, chunkRangeMs: 7_200_000 })
+  const shard = new Shard(0, head, new ExemplarRing(0), silentLogger)
+  let offset = 0
+  const apply = ({ publisher, sequence }, bytes) => shard.apply(++offset, publisher, sequence, bytes, new Float64Array(countsLength), [])
+  const record = (timeMs) => {
+    const labels = new ByteWriter(100)
+    encodeLabels(['__name__', 'm'], labels)
+    const builder = new WriteBatchBuilder()
+    builder.announce(0, labels.written())
+    builder.add(0, timeMs, 1)
+    return builder.encode(clock.nowMs())
+  }
+  let isAway = true
+  const onItsWay = []
+  const hiveLog = new HiveLog(
+    {
+      async append(_, bytes, id) {
+        if (isAway) {
+          onItsWay.push([id, bytes.slice()])
+          await clock.sleep(2_000)
+          return { kind: 'ambiguous', why: 'no answer' }
+        }
+        apply(id, bytes)
+        return { kind: 'ok', offset }
+      },
+    },
+    clock,
+  )
+  const log = await openEmbeddedLog({ disk, directory: '/kept', pause: () => Promise.resolve() })
+  const parts = { log, bytes: () => 0, bytesMax: 1e9, shards: 1, show: () => Promise.resolve(), clock, logger: silentLogger }
+  hiveLog.keepIn(new Spool({ ...parts, send: (...given) => hiveLog.send(...given) }))
+
+  const outcome = hiveLog.append(0, record(startMs), { publisher: publisherEpochs, sequence: 1 })
+  await clock.advance(3_000)
+  expect(await outcome).toEqual({ kind: 'spooled' })
+  // another node writes on, then the link is mended
+  apply({ publisher: 2 * publisherEpochs, sequence: 1 }, record(startMs + 1_000))
+  apply(...onItsWay[0])
+  isAway = false
+  await clock.advance(5_000)
+  expect(shard.totals.slice(0, 1)).toEqual(Float64Array.of(2))
+})

@@ -1,0 +1,170 @@
+// Who tells writers that their records are applied: one node a shard, and the next one while that is unresponsive.
+import { expect, it } from 'vitest'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { RecordAcks } from '../../../src/replication/writing/record-acks.ts'
+import { superseded } from '../../../src/storage/shared/refusals.ts'
+import { publisherEpochs } from '../../../src/storage/shared/publishers.ts'
+
+const unfenced = { fence: null, noteEpoch: () => {} }
+const answering = { sinceFailureMs: Infinity }
+
+it('the leader of a shard tells its writers', async () => {
+  const clock = simulatedClock(1.7e12)
+  const dead = new Set()
+  const told = []
+  const nodes = [1, 2, 3].map((number) => {
+    const bus = { publish: (subject) => told.push(`${number} tells ${subject}`), subscribe: () => () => {} }
+    const table = { rows: [{ ready: [1, 2], learning: [3] }] }
+    return new RecordAcks(bus, { number, table, isAlive: (node) => !dead.has(node), ...unfenced, isClaimed: () => false }, clock, answering)
+  })
+  const applied = async (offset) => {
+    for (const node of nodes) node.applied(0, offset, null, 3 * publisherEpochs + 1)
+    await Promise.resolve()
+    return told.splice(0)
+  }
+  expect(await applied(1)).toEqual(['1 tells hive.applied.3'])
+  dead.add(1)
+  expect(await applied(2)).toEqual(['1 tells hive.applied.3', '2 tells hive.applied.3'])
+  // it comes back, and has to catch up
+  dead.delete(1)
+  await clock.advance(5_000)
+  expect(await applied(3)).toEqual(['1 tells hive.applied.3', '2 tells hive.applied.3'])
+  await clock.advance(5_000)
+  expect(await applied(4)).toEqual(['1 tells hive.applied.3'])
+})
+
+it('a writer learns that an ack is that of a partial replica', async () => {
+  const clock = simulatedClock(1.7e12)
+  const listeners = new Map()
+  const bus = { publish: (subject, message) => listeners.get(subject)(message), subscribe: (subject, hear) => listeners.set(subject, hear) }
+  const table = { rows: [{ ready: [1], learning: [], partial: [2] }, { ready: [2], learning: [] }] } // prettier-ignore
+  const [holder, writer] = [2, 3].map(
+    (number) =>
+      new RecordAcks(bus, { number, table, isAlive: (node) => node !== 1, ...unfenced, isClaimed: () => false }, clock, answering),
+  )
+  const told = []
+  writer.onAck((shard, _offset, _refusals, isPartial) => told.push({ shard, isPartial }))
+  for (const shard of [1, 0]) holder.applied(shard, 1, null, 3 * publisherEpochs + 1)
+  await clock.advance(1)
+  expect(told).toEqual([
+    { shard: 1, isPartial: false },
+    { shard: 0, isPartial: true },
+  ])
+})
+
+it.each([
+  ['until the previous one has given up its place', 1_000, 1_000],
+  ['for some seconds at most', Infinity, 6_000],
+])('a new leader waits %s', async (_, claimedMs, waitMs) => {
+  const clock = simulatedClock(1.7e12)
+  const told = []
+  const bus = { publish: (subject) => told.push(subject), subscribe: () => () => {} }
+  const table = { rows: [{ ready: [1, 2], learning: [] }] }
+  const acks = new RecordAcks(
+    bus,
+    { number: 1, table, isAlive: () => true, ...unfenced, isClaimed: () => clock.monotonicMs() < claimedMs },
+    clock,
+    answering,
+  )
+  acks.applied(0, 1, null, 3 * publisherEpochs + 1)
+  await clock.advance(waitMs - 50)
+  expect(told).toEqual([])
+  await clock.advance(100)
+  expect(told).toEqual(['hive.applied.3'])
+})
+
+it.each([
+  ['a stand-in waits until the servers have answered for some seconds', 2, 5_000, Infinity],
+  ['the first node of the table does not, if the outage was short', 1, 0, Infinity],
+  ['it does if the outage was long enough for a stand-in, which is silent now', 1, 5_000, 0],
+])('after an outage, %s', async (_, number, waitMs, sureMs) => {
+  const clock = simulatedClock(1.7e12)
+  const toldMs = []
+  const bus = { publish: () => toldMs.push(clock.monotonicMs()), subscribe: () => () => {} }
+  const membership = {
+    number,
+    table: { rows: [{ ready: [1, 2] }] },
+    isAlive: (node) => node === number,
+    ...unfenced,
+    isClaimed: () => false,
+  }
+  const log = {
+    sureMs,
+    get sinceFailureMs() {
+      return clock.monotonicMs()
+    },
+  }
+  new RecordAcks(bus, membership, clock, log).applied(0, 1, null, 3 * publisherEpochs + 1)
+  await clock.settle()
+  await clock.advance(10_000)
+  expect(toldMs).toEqual([waitMs])
+})
+
+it('reports records in order, also those that have waited', async () => {
+  const clock = simulatedClock(1.7e12)
+  const bus = { publish: () => {}, subscribe: () => () => {} }
+  const membership = {
+    number: 1,
+    table: { rows: [{ ready: [1, 2] }] },
+    isAlive: () => true,
+    ...unfenced,
+    isClaimed: () => clock.monotonicMs() < 5,
+  }
+  const acks = new RecordAcks(bus, membership, clock, answering)
+  const told = []
+  acks.onAck((_, offset) => told.push(offset))
+  acks.applied(0, 1, null, publisherEpochs + 1)
+  await clock.advance(10)
+  acks.applied(0, 2, null, publisherEpochs + 1)
+  await clock.advance(100)
+  expect(told).toEqual([1, 2])
+})
+
+// The writer has epoch 5. Acks are cumulative, so one for a newer process would also cover the writer's refused records.
+it.each([
+  ['its own record is applied', 5, null, true],
+  ['a record from before its restart is refused because of itself', 4, Uint32Array.of(5, superseded), true],
+  ['its own record is refused', 5, Uint32Array.of(6, superseded), false],
+  ['a record of a newer process is applied', 6, null, false],
+])('a writer gets an ack or is fenced when %s', async (_, epoch, refusals, isAcked) => {
+  for (const leader of [1, 2]) {
+    const clock = simulatedClock(1.7e12)
+    const listeners = new Map()
+    const bus = {
+      publish: (subject, message) => listeners.get(subject)(message),
+      subscribe: (subject, hear) => listeners.set(subject, hear),
+    }
+    const members = [1, 2].map((number) => ({
+      number,
+      table: { rows: [{ ready: [leader], learning: [] }] },
+      isAlive: () => true,
+      isClaimed: () => false,
+      fence: null,
+      noteEpoch(seen) {
+        if (seen > 5) this.fence = { kind: 'superseded' }
+      },
+    }))
+    const acks = members.map((member) => new RecordAcks(bus, member, clock, answering))
+    const offsets = []
+    acks[1].onAck((_shard, offset) => offsets.push(offset))
+    acks[leader - 1].applied(0, 7, refusals, 2 * publisherEpochs + epoch)
+    await clock.advance(1)
+    expect([offsets, members[1].fence === null]).toEqual([isAcked ? [7] : [], isAcked])
+  }
+})
+
+it('no ack overtakes one of its shard that waits for the disk', async () => {
+  const clock = simulatedClock(1.7e12)
+  const table = { rows: [{ ready: [1] }, { ready: [1] }] }
+  const membership = { number: 1, table, isAlive: () => true, ...unfenced, isClaimed: () => false }
+  const acks = new RecordAcks({ subscribe: () => () => {} }, membership, clock, answering)
+  const offsets = []
+  acks.onAck((_shard, offset) => offsets.push(offset))
+  const apply = (shard, offset, written?) => acks.applied(shard, offset, null, publisherEpochs + 1, 1, written)
+  apply(0, 1, clock.sleep(20))
+  apply(0, 2)
+  apply(1, 100)
+  await clock.advance(30)
+  apply(0, 3)
+  expect(offsets).toEqual([100, 1, 2, 3])
+})

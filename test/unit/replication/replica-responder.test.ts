@@ -1,0 +1,27 @@
+// A query has no warning if some node is sure of the end of a log. A node without a replica must not mistake a lost log for a short one.
+import { expect, it } from 'vitest'
+import { ReplicaResponder } from '../../../src/replication/reading/replica-responder.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+
+it.each([
+  ['has records', { end: 100 }, true],
+  ['is still empty', { end: 0 }, true],
+  ['is missing', { end: 0, isThere: false }, false],
+  ['ends at a record that this node has written', { end: 100, written: 100 }, true],
+  ['lacks a record that this node has written', { end: 99, written: 100 }, false],
+  ['has just replaced a lost one', { end: 2 ** 32 - 1, first: 2 ** 32 }, true],
+  ['is older than the one in the table', { end: 100, first: 2 ** 32 }, false],
+])('the stream %s: %j is sure: %s', async (_, { end, isThere = true, written = 0, first = 1 }, isSure) => {
+  const row = { ready: [2, 3], learning: [], ...(first > 1 && { logs: [{ first, base: 0 }] }) }
+  const responder = new ReplicaResponder({
+    membership: { table: { rows: [row], revision: 1 }, isPartitioned: false },
+    workers: { holds: () => false, isFollowing: () => true, positionOf: () => null },
+    log: { isThere: async () => isThere },
+    hiveLog: {
+      endOf: async () => end, written: () => written, newestSpooled: async () => [], discardedTo: () => 0, ackedTo: () => 0, unsureMs: 0,
+      confirmed: { firstEnd: () => undefined, completeMs: () => -Infinity },
+    }, // prettier-ignore
+    clock: simulatedClock(),
+  })
+  expect((await responder.view([0], 1)).isSure).toEqual([isSure])
+})

@@ -1,0 +1,95 @@
+// The spool never drops a record, and knows when replicas have applied all of them.
+import { expect, it, vi } from 'vitest'
+import { HiveLog } from '../../../src/replication/writing/hive-log.ts'
+import { Spool } from '../../../src/replication/spooling/spool.ts'
+import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+
+/** A writer whose NATS takes records of up to 1,000 bytes. `accepted` has the sizes of those that it has taken. */
+async function writer() {
+  const clock = simulatedClock(1.7e12)
+  const log = await openEmbeddedLog({ disk: simulatedDisk(seededRng(1)), directory: '/kept', pause: () => Promise.resolve() })
+  const nats = {
+    isDown: false,
+    recordBytesMax: 1_000,
+    accepted: [],
+    beforeResponse: () => {},
+    expect: () => {},
+    async append(_, { length }) {
+      if (nats.isDown) return { kind: 'unavailable', why: 'NATS is down' }
+      if (length > nats.recordBytesMax) return { kind: 'tooBig', bytesMax: nats.recordBytesMax }
+      const offset = nats.accepted.push(length)
+      nats.beforeResponse(offset)
+      return { kind: 'ok', offset }
+    },
+  }
+  const hiveLog = new HiveLog(nats, clock)
+  const logger = { ...silentLogger, info: () => {}, warn: vi.fn() }
+  const send = (...given) => hiveLog.send(...given)
+  const spool = new Spool({ log, bytes: () => 0, bytesMax: 1e9, shards: 1, show: async () => {}, clock, logger, send })
+  hiveLog.keepIn(spool)
+  hiveLog.use(0, 1)
+  let sequence = 0
+  const write = async (bytes) => {
+    const outcome = hiveLog.append(0, new Uint8Array(bytes), { publisher: 1, sequence: ++sequence })
+    await clock.advance(1_500)
+    return (await outcome).kind
+  }
+  return { clock, nats, hiveLog, spool, logger, write }
+}
+
+it('keeps a record that has become too large for NATS, and says what to change', async () => {
+  const { clock, nats, logger, write } = await writer()
+  nats.isDown = true
+  expect([await write(900), await write(100)]).toEqual(['spooled', 'spooled'])
+  Object.assign(nats, { isDown: false, recordBytesMax: 500 })
+  await clock.advance(15_000)
+  expect(nats.accepted).toEqual([])
+  expect(logger.warn.mock.calls[0][0].why).toMatch(/900 bytes.*500.*max_payload/)
+  nats.recordBytesMax = 1_000
+  await clock.advance(1_000)
+  expect(nats.accepted).toEqual([900, 100])
+})
+
+it('resends an acked record that is too large for a new log as soon as the limit is raised', async () => {
+  const { clock, nats, hiveLog, write } = await writer()
+  await write(900)
+  hiveLog.applied(0, 1)
+  Object.assign(nats, { accepted: [], recordBytesMax: 500 })
+  hiveLog.use(0, 2 ** 32)
+  expect(await write(100)).toBe('spooled')
+  nats.recordBytesMax = 1_000
+  await clock.advance(1_000)
+  expect(nats.accepted).toEqual([900, 100])
+})
+
+it.each([
+  [1_000, 'spooled'],
+  [1_001, 'tooBig'],
+])('a record of %i bytes is %s while NATS is down', async (bytes, kind) => {
+  const { nats, write } = await writer()
+  nats.isDown = true
+  expect(await write(bytes)).toBe(kind)
+})
+
+it('is settled by an ack that overtakes the response of NATS', async () => {
+  const { clock, nats, hiveLog, spool, write } = await writer()
+  nats.isDown = true
+  await write(100)
+  expect(spool.isSettled(0)).toBe(false)
+  Object.assign(nats, { isDown: false, beforeResponse: (offset) => hiveLog.applied(0, offset) })
+  await clock.advance(1_000)
+  expect(spool.isSettled(0)).toBe(true)
+})
+
+it('is settled by an ack that arrives while its record is written to disk', async () => {
+  const { hiveLog, spool, write } = await writer()
+  await write(100)
+  const spooled = hiveLog.spoolBeforeSplit(0)
+  hiveLog.applied(0, 1)
+  await spooled
+  expect(spool.isSettled(0)).toBe(true)
+})
