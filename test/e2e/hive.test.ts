@@ -11,7 +11,7 @@ import { freePort, until } from '../support/processes.ts'
 import { Exporter } from '../support/exporter.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { ServerHome, type Server } from '../support/server.ts'
-import { Receiver } from '../../src/server/simulation/receiver.ts'
+import { Receiver } from '../../src/simulation/receiver.ts'
 
 const series = 40
 const jobs = 8

@@ -1,9 +1,9 @@
 // What the pager gets from servers with an embedded Alertmanager, through restarts and partitions.
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
-import { configurationOf } from '../../src/server/simulation/configuration.ts'
-import { calm, scheduleFaults } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { configurationOf } from '../../src/simulation/configuration.ts'
+import { calm, scheduleFaults } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
 
 const configuration = configurationOf({
   '/prometheus.yml': `

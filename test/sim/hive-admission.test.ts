@@ -1,8 +1,8 @@
 // A node joins while no member has contact. The members may be alive behind a split, and take themselves for the whole hive.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { variants } from '../support/long-tests.ts'
 import { runningHive } from '../support/hive/running.ts'
 

@@ -4,9 +4,9 @@ import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelValue } from '../../src/model/labels.ts'
 import { groupPhaseMs, slotBefore } from '../../src/rules/slots.ts'
-import { configurationOf } from '../../src/server/simulation/configuration.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { configurationOf } from '../../src/simulation/configuration.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
 
 const intervalMs = 10_000
 /** The alerts of a group in successive slots. Each group is one slot ahead of the previous one. */

@@ -3,9 +3,9 @@
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
-import { Workload } from '../../src/server/simulation/workload.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { Workload } from '../../src/simulation/workload.ts'
 import { isLong } from '../support/long-tests.ts'
 
 const runs = Number(process.env['RUNS'] ?? (isLong ? 5 : 1))

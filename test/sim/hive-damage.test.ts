@@ -3,9 +3,9 @@ import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { isBlockOf } from '../../src/storage/shared/shard-files.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
-import { Workload } from '../../src/server/simulation/workload.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { Workload } from '../../src/simulation/workload.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 
 it.each(['meta.json', 'index'])('a replica that is copied again replaces a block with a damaged %s', async (file) => {

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest'
 import { Gaps } from '../../src/storage/shared/gaps.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
-import { evaluationMs, intervalMs } from '../../src/server/simulation/configuration.ts'
+import { evaluationMs, intervalMs } from '../../src/simulation/configuration.ts'
 import { runningHive } from '../support/hive/running.ts'
 
 const names = ['a', 'b', 'c']

@@ -6,9 +6,9 @@ import { writeEveryMs } from '../../src/replication/writing/received-records.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { labelValue } from '../../src/model/labels.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
-import { Workload } from '../../src/server/simulation/workload.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { Workload } from '../../src/simulation/workload.ts'
 import { variants } from '../support/long-tests.ts'
 
 it.each(

@@ -6,12 +6,12 @@ import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { CatalogReader } from '../../src/history/catalog.ts'
 import { labelValue } from '../../src/model/labels.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { taskItem } from '../../cluster/placement/work-owner.ts'
-import { clients, Workload } from '../../src/server/simulation/workload.ts'
+import { clients, Workload } from '../../src/simulation/workload.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
-import { smallWorld } from '../../src/server/simulation/small-storage.ts'
+import { smallWorld } from '../../src/simulation/small-storage.ts'
 
 const seeds = Number(process.env['RUNS'] ?? 1)
 const first = Number(process.env['SEED'] ?? 1)

@@ -4,9 +4,9 @@ import { expect, it } from 'vitest'
 import { Gaps } from '../../src/storage/shared/gaps.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
-import { Workload } from '../../src/server/simulation/workload.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { Workload } from '../../src/simulation/workload.ts'
 import { variants } from '../support/long-tests.ts'
 
 const timeout = 120_000

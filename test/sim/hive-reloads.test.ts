@@ -4,9 +4,9 @@ import { channels } from '../../protocols/bus/control.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { compareText } from '../../src/model/labels.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import { alertmanagers, configurationOf } from '../../src/server/simulation/configuration.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { alertmanagers, configurationOf } from '../../src/simulation/configuration.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
 
 const hosts = Array.from({ length: 30 }, (_, i) => `h${i}`)
 const job = (name, targets, more = '') => `- {job_name: ${name}, static_configs: [{targets: [${targets}]}]${more}}\n`

@@ -2,10 +2,10 @@
 // Without either, only every fourth script of a file is run.
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { liveHive } from '../../src/server/simulation/hive-life.ts'
-import { mistakes } from '../../src/server/simulation/mistakes.ts'
-import { planOf } from '../../src/server/simulation/plan.ts'
-import { parseScript, parseScripts, printScript } from '../../src/server/simulation/script.ts'
+import { liveHive } from '../../src/simulation/hive-life.ts'
+import { mistakes } from '../../src/simulation/mistakes.ts'
+import { planOf } from '../../src/simulation/plan.ts'
+import { parseScript, parseScripts, printScript } from '../../src/simulation/script.ts'
 import { isLong } from '../support/long-tests.ts'
 
 const runs = Number(process.env['RUNS'] ?? (isLong ? 10 : 1))

@@ -1,10 +1,10 @@
 // A backlog with rejected samples is sent by nodes that never applied its records, because they copied their replicas later.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
-import { configurationOf } from '../../src/server/simulation/configuration.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
-import { Receiver } from '../../src/server/simulation/receiver.ts'
+import { configurationOf } from '../../src/simulation/configuration.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { Receiver } from '../../src/simulation/receiver.ts'
 
 it('new replicas send exactly the accepted samples of a backlog, and all remove its decisions with the log', async () => {
   const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 7_200_000, isSending: true, snapshotEveryMs: 20_000 })

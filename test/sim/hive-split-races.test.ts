@@ -6,8 +6,8 @@ import { writeEveryMs } from '../../src/replication/writing/received-records.ts'
 import { Gaps } from '../../src/storage/shared/gaps.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import { calm, drawFaults, printFault, scheduleFaults } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { calm, drawFaults, printFault, scheduleFaults } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
 
 const runs = Number(process.env['RUNS'] ?? 300)
 const first = Number(process.env['SEED'] ?? 1)

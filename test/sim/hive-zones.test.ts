@@ -4,9 +4,9 @@ import { HiveLog } from '../../src/replication/writing/hive-log.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { seededRng } from '../../src/base/rng.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
-import { Workload } from '../../src/server/simulation/workload.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { Workload } from '../../src/simulation/workload.ts'
 
 const names = ['a', 'b', 'c', 'd']
 

@@ -2,9 +2,9 @@
 // `promhive sim` runs them too.
 // RUNS=… runs as many seeds as it says, from SEED=… on; LONG=1 a thousand, and it looks for every planted mistake.
 import { expect, it } from 'vitest'
-import { liveHive } from '../../src/server/simulation/hive-life.ts'
-import { mistakes, type MistakeName } from '../../src/server/simulation/mistakes.ts'
-import { planOf, planOfLength } from '../../src/server/simulation/plan.ts'
+import { liveHive } from '../../src/simulation/hive-life.ts'
+import { mistakes, type MistakeName } from '../../src/simulation/mistakes.ts'
+import { planOf, planOfLength } from '../../src/simulation/plan.ts'
 import { isLong } from '../support/long-tests.ts'
 
 const seeds = Number(process.env['RUNS'] ?? (isLong ? 1_000 : 1))

@@ -13,8 +13,8 @@ import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { allFeatures } from '../../src/promql/parse/parse.ts'
 import { WrittenSeriesSet } from '../../src/rules/written-series.ts'
 import { appendSteps } from '../../src/scrape/append-steps.ts'
-import { calm } from '../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../src/server/simulation/hive-world.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const pods = 8

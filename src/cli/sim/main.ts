@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs'
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
 import { messageOf } from '../../base/errors.ts'
 import { smallest } from '../../base/extremes.ts'
-import { liveHive, shrink, type HiveLife } from '../../server/simulation/hive-life.ts'
-import { natsAwayPlan, planOf, sizesOf, type HivePlan } from '../../server/simulation/plan.ts'
-import { parseScripts, printScript } from '../../server/simulation/script.ts'
+import { liveHive, shrink, type HiveLife } from '../../simulation/hive-life.ts'
+import { natsAwayPlan, planOf, sizesOf, type HivePlan } from '../../simulation/plan.ts'
+import { parseScripts, printScript } from '../../simulation/script.ts'
 
 /** Events are shown from this long before a broken promise until this long after it. */
 const shownSeconds = 15

@@ -14,7 +14,7 @@ import { simulatedNetwork } from '../../../src/ports/simulated/http.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { openAlertmanager, type OpenAlertmanager } from '../../../src/server/alertmanager/assemble.ts'
 import { alertmanagerSettings } from '../../../src/server/alertmanager/settings.ts'
-import { Machine } from '../../../src/server/simulation/machine.ts'
+import { Machine } from '../../../src/simulation/machine.ts'
 
 export type TestNode = OpenAlertmanager & {
   number: number

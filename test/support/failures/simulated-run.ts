@@ -1,9 +1,9 @@
 // Runs a hive in virtual time, through everything that makes it use its disks, and judges it by the simulator's guarantees.
 // A run is a function of its seed, so the number of a disk operation identifies it.
 import { diskError } from '../../../src/ports/node/disk.ts'
-import { liveHive } from '../../../src/server/simulation/hive-life.ts'
-import { honest } from '../../../src/server/simulation/mistakes.ts'
-import { parseScript } from '../../../src/server/simulation/script.ts'
+import { liveHive } from '../../../src/simulation/hive-life.ts'
+import { honest } from '../../../src/simulation/mistakes.ts'
+import { parseScript } from '../../../src/simulation/script.ts'
 import { HiveBucket } from '../hive/bucket.ts'
 import { root } from '../server.ts'
 import { placeFrame } from './places.ts'

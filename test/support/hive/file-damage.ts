@@ -4,7 +4,7 @@ import { isBlockOf, shardDirectory } from '../../../src/storage/shared/shard-fil
 import type { Rng } from '../../../src/base/rng.ts'
 import type { SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { blockNames } from '../../../src/tsdb/block/directory.ts'
-import type { HiveWorld } from '../../../src/server/simulation/hive-world.ts'
+import type { HiveWorld } from '../../../src/simulation/hive-world.ts'
 
 /** Damages any file of a node's replica, unless that may be the only good one. Returns whether it did. */
 export function damageReplica(world: HiveWorld, name: string, shard: number, rng: Rng): boolean {

@@ -1,8 +1,8 @@
 // A simulated hive without faults, whose clients write and read.
 import { seededRng } from '../../../src/base/rng.ts'
-import { calm } from '../../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../../src/server/simulation/hive-world.ts'
-import { Workload } from '../../../src/server/simulation/workload.ts'
+import { calm } from '../../../src/simulation/faults.ts'
+import { HiveWorld } from '../../../src/simulation/hive-world.ts'
+import { Workload } from '../../../src/simulation/workload.ts'
 
 /** Starts the nodes two seconds apart. */
 export async function runningHive(seed: number, names: readonly string[], chunkRangeMs = 240_000) {

@@ -2,9 +2,9 @@
 // Tests that use it judge only what reaches the pager and what queries return.
 import { Cancel } from '../../../src/base/cancel.ts'
 import { seededRng } from '../../../src/base/rng.ts'
-import { alertmanagerConfigurationOf, configurationOf } from '../../../src/server/simulation/configuration.ts'
-import { calm } from '../../../src/server/simulation/faults.ts'
-import { HiveWorld } from '../../../src/server/simulation/hive-world.ts'
+import { alertmanagerConfigurationOf, configurationOf } from '../../../src/simulation/configuration.ts'
+import { calm } from '../../../src/simulation/faults.ts'
+import { HiveWorld } from '../../../src/simulation/hive-world.ts'
 
 export const separateAlertmanager = '10.0.1.1'
 export const groupWaitMs = 2_000

@@ -2,7 +2,7 @@
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
 import { startWorker } from '../../../actors/storage-shard/worker.ts'
 import type { WorkerSetup } from '../../../src/storage/shared/worker-protocol.ts'
-import type { WorldOptions } from '../../../src/server/simulation/small-storage.ts'
+import type { WorldOptions } from '../../../src/simulation/small-storage.ts'
 import { openStorage, type Storage } from '../../../src/server/storage/storage.ts'
 import { resizeWorkers } from '../../../src/storage/main/worker-resize.ts'
 import { simulatedClock, type SimulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -10,7 +10,7 @@ import { simulatedCompute } from '../../../src/ports/simulated/compute.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import type { SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
 
-export { smallWorld, type WorldOptions } from '../../../src/server/simulation/small-storage.ts'
+export { smallWorld, type WorldOptions } from '../../../src/simulation/small-storage.ts'
 
 /** Changes the number of workers of a storage that has `scaling`. Resolves with null, or with the reason why it has not. */
 export function resize({ clock }: StorageWorld, { workers, appender }: Storage, count: number): Promise<string | null> {

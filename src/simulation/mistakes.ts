@@ -1,12 +1,12 @@
 // Planted mistakes, to test that the simulation finds them. Each is between the server's code and one of its ports.
 // The server does not know of them.
-import type { WorkShare } from '../../../actors/membership/membership.ts'
+import type { WorkShare } from '../../actors/membership/membership.ts'
 
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk, DiskFile } from '../../ports/disk.ts'
-import type { Http } from '../../ports/http.ts'
-import type { Sockets } from '../../ports/sockets.ts'
-import type { Storage } from '../storage/storage.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { Disk, DiskFile } from '../ports/disk.ts'
+import type { Http } from '../ports/http.ts'
+import type { Sockets } from '../ports/sockets.ts'
+import type { Storage } from '../server/storage/storage.ts'
 import type { Connection } from './machine.ts'
 
 /** Replaces ports of a node or an Alertmanager. */

@@ -1,5 +1,5 @@
 // Plans a simulated run from a seed: when hosts fail, and which faults the hive has.
-import { seededRng } from '../../base/rng.ts'
+import { seededRng } from '../base/rng.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
 import type { Expectation } from './expectations.ts'

@@ -1,9 +1,9 @@
 // A machine of a simulated hive, with its clock, disk and network. It can stand still, be slow, have a wrong clock, and crash.
-import type { SimulatedConnection } from '../../../cluster/simulated/nats.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { Disk, DiskFile } from '../../ports/disk.ts'
-import type { Http } from '../../ports/http.ts'
-import type { SimulatedDisk } from '../../ports/simulated/disk.ts'
+import type { SimulatedConnection } from '../../cluster/simulated/nats.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { Disk, DiskFile } from '../ports/disk.ts'
+import type { Http } from '../ports/http.ts'
+import type { SimulatedDisk } from '../ports/simulated/disk.ts'
 
 export type Connection = Pick<SimulatedConnection, 'bus' | 'log' | 'table' | 'sent'>
 

@@ -6,7 +6,7 @@
 //   start b; advance 20s
 //
 // Only `start` at the beginning and `advance` take time. A script becomes a plan, so its run is checked for all promises, as a seed's is.
-import { parseDuration } from '../../model/duration.ts'
+import { parseDuration } from '../model/duration.ts'
 import { alertmanagers, hosts } from './configuration.ts'
 import { expectationOf, type Expectation } from './expectations.ts'
 import { joiner, nodeNames, type Fault, type FaultKind } from './faults.ts'

@@ -2,9 +2,9 @@
 // Faults happen, then all of them end, and the promises are checked from outside.
 //
 //   0 s ─ nodes and Alertmanagers start ─ 15 s ─ faults ─ 65 s ─ healed, hosts are scraped, clients write and read ─ 105 s: judged
-import { appendAll } from '../../base/append-all.ts'
-import { messageOf } from '../../base/errors.ts'
-import { seededRng } from '../../base/rng.ts'
+import { appendAll } from '../base/append-all.ts'
+import { messageOf } from '../base/errors.ts'
+import { seededRng } from '../base/rng.ts'
 import { BulkClient } from './bulk-client.ts'
 import { alertmanagers, hosts } from './configuration.ts'
 import { scheduleExpectations } from './expectations.ts'
@@ -13,7 +13,7 @@ import { HiveWorld } from './hive-world.ts'
 import type { Mistake } from './mistakes.ts'
 import { watchOwners } from './owners.ts'
 import type { HivePlan } from './plan.ts'
-import { isExcused, judge } from './promises.ts'
+import { isExcused, judge } from './guarantees.ts'
 import { Receiver } from './receiver.ts'
 import { clients, moreClients, Workload, type Broken } from './workload.ts'
 

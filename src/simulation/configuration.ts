@@ -1,13 +1,13 @@
 // The configuration of the nodes and Alertmanagers in a simulated hive.
-import { utf8Bytes } from '../../base/bytes.ts'
-import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
-import { parseAlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
-import { parseSavedConfig } from '../../config/alertmanager/saved-config.ts'
-import type { ConfigFiles } from '../../config/config-files.ts'
-import { parseServeFlags } from '../../config/serve-flags.ts'
-import { alertmanagerSettings, type AlertmanagerSettings } from '../alertmanager/settings.ts'
-import { loadConfiguration, type Loaded } from '../prometheus/configuration.ts'
-import { settingsOf, type Settings } from '../prometheus/settings.ts'
+import { utf8Bytes } from '../base/bytes.ts'
+import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../config/alertmanager/alertmanager-config.ts'
+import { parseAlertmanagerFlags } from '../config/alertmanager/alertmanager-flags.ts'
+import { parseSavedConfig } from '../config/alertmanager/saved-config.ts'
+import type { ConfigFiles } from '../config/config-files.ts'
+import { parseServeFlags } from '../config/serve-flags.ts'
+import { alertmanagerSettings, type AlertmanagerSettings } from '../server/alertmanager/settings.ts'
+import { loadConfiguration, type Loaded } from '../server/prometheus/configuration.ts'
+import { settingsOf, type Settings } from '../server/prometheus/settings.ts'
 
 export const intervalMs = 5_000
 /** Of a scrape. One that begins late, up to an interval after its slot, may also be answered late. */

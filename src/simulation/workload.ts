@@ -1,8 +1,8 @@
 // The surroundings of a simulated hive: hosts that are scraped, clients that write and read, and a pager. They record what they see.
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { Cancel } from '../../base/cancel.ts'
-import type { Rng } from '../../base/rng.ts'
-import { labelValue } from '../../model/labels.ts'
+import { utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { Cancel } from '../base/cancel.ts'
+import type { Rng } from '../base/rng.ts'
+import { labelValue } from '../model/labels.ts'
 import { evaluationMs, hosts, intervalMs, registered, registry } from './configuration.ts'
 import type { HiveNode, HiveWorld } from './hive-world.ts'
 

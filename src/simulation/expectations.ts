@@ -1,6 +1,6 @@
 // The statements of a script that check something at one moment. They see only what users see: responses, acks, pages and the status.
-import { messageOf } from '../../base/errors.ts'
-import { Cancel } from '../../base/cancel.ts'
+import { messageOf } from '../base/errors.ts'
+import { Cancel } from '../base/cancel.ts'
 import { evaluationMs, ruleSeries } from './configuration.ts'
 import type { HiveWorld } from './hive-world.ts'
 import type { Workload } from './workload.ts'

@@ -1,5 +1,5 @@
 // Checks every second that no two nodes list the same rule group on their page Rules, as long as all running nodes hear each other.
-import { channels } from '../../../protocols/bus/control.ts'
+import { channels } from '../../protocols/bus/control.ts'
 import type { FaultKind } from './faults.ts'
 import type { HiveWorld } from './hive-world.ts'
 import { firstFaultMs, type HivePlan } from './plan.ts'

@@ -1,5 +1,5 @@
 // Lets the counters of a simulated hive pass a power of two within seconds, as those of a real one do after months.
-import { nextLog, offsetsPerLog } from '../../../protocols/bus/cluster-table.ts'
+import { nextLog, offsetsPerLog } from '../../protocols/bus/cluster-table.ts'
 
 const recordsBefore = 10
 
