@@ -1,6 +1,6 @@
 import type { AlertmanagerBackend } from '../../api/alertmanager/backend.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Alertmanager } from './alertmanager.ts'
+import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 
 /** Connects the API to an Alertmanager. @param reload reads the configuration file again. */
 export function alertmanagerBackend(

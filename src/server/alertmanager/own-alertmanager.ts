@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { OutgoingAlert } from '../../notifier/alert.ts'
 import type { StoredAlerts } from '../../rules/environment.ts'
-import type { Alertmanager } from './alertmanager.ts'
+import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import type { EmbeddedPeer } from './embedded-peer.ts'
 
 export type OwnAlertmanager = StoredAlerts &

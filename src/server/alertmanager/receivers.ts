@@ -7,7 +7,7 @@ import type { TimeZone } from '../../base/time-zone.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { labelsFromObject } from '../../model/labels.ts'
-import type { OpenedReceivers } from './alertmanager.ts'
+import type { OpenedReceivers } from '../../../actors/alertmanager/alertmanager.ts'
 import { loadTemplates } from './config-file.ts'
 
 export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &

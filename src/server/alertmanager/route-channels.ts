@@ -5,7 +5,7 @@ import type { RouteStatus } from '../../../protocols/bus/status.ts'
 import type { AlertGroup } from '../../alerting/routing/alert-group.ts'
 import type { Route } from '../../alerting/routing/route.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Alertmanager } from './alertmanager.ts'
+import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 
 /** @param alertmanager null if the node has none. @param node its name in the hive. */
 export function handleRouteChannels(control: ControlPlane, alertmanager: Alertmanager | null, node: string, clock: Clock): void {

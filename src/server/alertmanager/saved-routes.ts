@@ -11,7 +11,7 @@ import { parseSavedConfig, readSavedParts } from '../../config/alertmanager/save
 import type { DocumentStore } from '../../documents/store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { printProblem } from '../../schema/problem.ts'
-import type { Alertmanager } from './alertmanager.ts'
+import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import type { Notices } from './storage-problems.ts'
 
 export type SavedRoutesDependencies = Readonly<{

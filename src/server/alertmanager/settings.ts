@@ -4,7 +4,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import { redactUrl } from '../../model/net/url.ts'
 import type { AlertmanagerFeature, AlertmanagerFlags } from '../../config/alertmanager/alertmanager-flags.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
-import type { AlertmanagerOptions } from './alertmanager.ts'
+import type { AlertmanagerOptions } from '../../../actors/alertmanager/alertmanager.ts'
 
 export type AlertmanagerSettings = Readonly<{
   flags: AlertmanagerFlags

@@ -17,7 +17,7 @@ import { consoles } from './pages.ts'
 import { largest } from '../../base/extremes.ts'
 import type { CardinalityBackend } from '../../api/prometheus/cardinality-routes.ts'
 import { metricUse, seriesGrowth, type MetricUseDependencies } from './cardinality-backend.ts'
-import type { BacktestDependencies } from '../backtest/server-backtests.ts'
+import type { BacktestDependencies } from './backtests.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from './control-backend.ts'
 import { counting, readBackends, type ReadDependencies } from './read-backend.ts'
 import { statusBackend, type StatusDependencies } from './status-backend.ts'
@@ -137,7 +137,7 @@ function cardinalityBackend(deps: BackendDependencies, dashboards: MetricUseDepe
 
 /** Loads the code of backtests with the first one. */
 function backtestBackend(deps: BackendDependencies): ApiBackend['backtests'] {
-  const open = onFirstUse(async () => new (await import('../backtest/server-backtests.ts')).ServerBacktests(deps))
+  const open = onFirstUse(async () => new (await import('./backtests.ts')).ServerBacktests(deps))
   return {
     run: async (request, range, signal) => (await open()).run(request, range, signal),
     unitTest: async (request, firing, signal) => (await open()).unitTest(request, firing, signal),

@@ -1,11 +1,11 @@
 // Checks that there are samples for the time of a backtest. Otherwise a misspelt name, a short retention or a new recording rule would
 // make an alerting rule look merely quiet.
-import { printDuration } from '../../model/duration.ts'
-import { labelPairs, labelsFrom, metricNameLabel, printLabels } from '../../model/labels.ts'
-import type { Expr, PromqlFeatures } from '../../promql/ast.ts'
-import { printExpr } from '../../promql/print.ts'
-import { readExpression, selectorsOf } from '../../rules/expression.ts'
-import type { RuleGroup } from '../../rules/options.ts'
+import { printDuration } from '../model/duration.ts'
+import { labelPairs, labelsFrom, metricNameLabel, printLabels } from '../model/labels.ts'
+import type { Expr, PromqlFeatures } from '../promql/ast.ts'
+import { printExpr } from '../promql/print.ts'
+import { readExpression, selectorsOf } from '../rules/expression.ts'
+import type { RuleGroup } from '../rules/options.ts'
 import type { Allowance } from './allowance.ts'
 import { instantAt, type Grid, type Source } from './source.ts'
 
