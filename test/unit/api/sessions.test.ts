@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { Sessions } from '../../../src/api/edge/access/sessions.ts'
-import { identityOf } from '../../../src/server/access/claims.ts'
+import { identityOf } from '../../../src/access/claims.ts'
 
 function open({ groups = ['shop'], key = 'key', externalUrl = 'https://metrics.test/base', clock = { nowMs: () => 0 } } = {}) {
   const provider = {

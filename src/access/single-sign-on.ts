@@ -2,13 +2,13 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import type { SingleSignOn } from '../../api/edge/access/options.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { ifUsable, isShortage } from '../../base/file-errors.ts'
-import { onFirstUse } from '../../base/first-use.ts'
-import { Secret } from '../../base/secret.ts'
-import { decodeText } from '../../base/text-file.ts'
-import type { OidcConfig } from '../../config/provider-config.ts'
+import type { SingleSignOn } from '../api/edge/access/options.ts'
+import { messageOf, PromhiveError } from '../base/errors.ts'
+import { ifUsable, isShortage } from '../base/file-errors.ts'
+import { onFirstUse } from '../base/first-use.ts'
+import { Secret } from '../base/secret.ts'
+import { decodeText } from '../base/text-file.ts'
+import type { OidcConfig } from '../config/provider-config.ts'
 
 /** Every user has a cookie, with which a short secret could be found by trying. */
 const cookieSecretCharsMin = 32
