@@ -25,5 +25,5 @@ it('no other code marks blocks for deletion', () => {
 })
 
 it('only retention expires local blocks', () => {
-  expect(filesWith(/operations\.dropBlocks/)).toEqual(['src/server/storage/maintenance.ts'])
+  expect(filesWith(/operations\.dropBlocks/)).toEqual(['src/retention/maintenance.ts'])
 })

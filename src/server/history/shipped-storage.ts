@@ -11,7 +11,7 @@ import { rangeOf, touches } from '../../history/ranges.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { MemberStorage } from '../hive/member-storage.ts'
-import { noticeMsMin } from '../storage/leaving-blocks.ts'
+import { noticeMsMin } from '../../retention/leaving-blocks.ts'
 import type { Storage } from '../storage/storage.ts'
 import { affecting, refuseLosses } from '../../storage/shared/losses.ts'
 

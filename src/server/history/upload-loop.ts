@@ -3,7 +3,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { HistoryClient } from '../../history-thread/client.ts'
-import { ClockJump, trustAfterMs } from '../storage/clock-jump.ts'
+import { ClockJump, trustAfterMs } from '../../storage/main/clock-jump.ts'
 import type { Deleting } from '../../history-thread/deleting.ts'
 import type { Shipping } from '../../history-thread/shipping.ts'
 

@@ -1,7 +1,7 @@
 // The functions of a hive that a node's storage needs.
 import type { Accounting } from '../../model/series-limits.ts'
 import type { HiveRemoteWriteDependencies } from '../../replication/sending/remote-write.ts'
-import type { RetentionInHive } from './maintenance.ts'
+import type { RetentionInHive } from '../../retention/maintenance.ts'
 import type { RemoteWrite } from '../../remote-write/manager.ts'
 import type { LogAppender, RecordLog } from '../../storage/main/appender.ts'
 import type { SeriesHolders } from '../../storage/shared/operations.ts'

@@ -1,6 +1,6 @@
 // Merges the blocks of a storage worker, and rewrites blocks without their deleted samples or the series of other shards,
 // in steps between records and requests.
-// Retention, which removes old blocks, is decided for all workers together (src/server/storage/maintenance.ts).
+// Retention, which removes old blocks, is decided for all workers together (src/retention/maintenance.ts).
 import type { Logger } from '../../base/logger.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { stepsWhile, type Steps } from '../../base/steps.ts'

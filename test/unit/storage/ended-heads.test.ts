@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { EndedHeads } from '../../../src/server/storage/ended-heads.ts'
-import { Maintenance } from '../../../src/server/storage/maintenance.ts'
+import { EndedHeads } from '../../../src/retention/ended-heads.ts'
+import { Maintenance } from '../../../src/retention/maintenance.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 

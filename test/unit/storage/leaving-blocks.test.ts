@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { LeavingBlocks } from '../../../src/server/storage/leaving-blocks.ts'
+import { LeavingBlocks } from '../../../src/retention/leaving-blocks.ts'
 import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
 
 const noticeMs = 100
