@@ -5,8 +5,8 @@ import { collectGarbage } from '../ports/node/collect-garbage.ts'
 import { nodeDisk } from '../ports/node/disk.ts'
 import { nodeHttp } from '../ports/node/http/http.ts'
 import { nodeKeys } from '../ports/node/keys.ts'
-import type { HistorySetup } from '../history-thread/protocol.ts'
-import { startHistory } from '../history-thread/worker.ts'
+import type { HistorySetup } from '../history/service/protocol.ts'
+import { startHistory } from '../history/service/worker.ts'
 
 export function worker(port: WorkerPort, setup: unknown): void {
   const history = setup as HistorySetup

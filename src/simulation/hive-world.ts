@@ -2,7 +2,7 @@
 // seed. It runs the code of the server, and only the ports are simulated.
 //
 //   exporters ──scrape──▶ nodes a, b, c, … ◀──▶ NATS          nodes ──alerts──▶ Alertmanagers ◀─gossip─▶          Alertmanagers ──▶ pager
-import type { HistoryQueries } from '../history-thread/querying.ts'
+import type { HistoryQueries } from '../history/service/querying.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
 import { startOver } from '../replication/replicas/sealed-blocks.ts'
 import { startWorker } from '../../actors/storage-shard/worker.ts'

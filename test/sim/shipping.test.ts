@@ -12,7 +12,7 @@ import { openSeries, StorageModel } from '../support/storage/model.ts'
 import { smallWorld, StorageWorld, type WorldOptions } from '../support/storage/world.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 import { shippingOf } from '../support/buckets/history.ts'
-import { connectStorage } from '../../src/server/history/shipped-storage.ts'
+import { connectStorage } from '../../src/server/storage/shipped-storage.ts'
 import { withPatches } from '../../src/history/blocks/patches.ts'
 import { CatalogReader } from '../../src/history/catalog.ts'
 

@@ -9,7 +9,7 @@ const belowStorage = [
   'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/relabel', 'src/rules', 'src/schema', 'src/cloud',
   'src/config', 'src/pairs', 'protocols', 'cluster/ports.ts', 'cluster/read-failure.ts', 'cluster/placement',
 ] // prettier-ignore
-const services = ['src/storage', 'src/query', 'src/remote-write', 'src/write-receiver', 'src/history', 'src/history-thread']
+const services = ['src/storage', 'src/query', 'src/remote-write', 'src/write-receiver', 'src/history', 'src/history/service']
 
 const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/base': [],
@@ -38,7 +38,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/storage': belowStorage,
   'src/query': [...belowStorage, 'src/storage', 'src/notifier/payload.ts'],
   'src/remote-write': [...belowStorage, 'src/storage/shared'],
-  'src/history-thread': [...belowStorage, 'src/storage/shared', 'src/query', 'src/history'],
+  'src/history/service': [...belowStorage, 'src/storage/shared', 'src/query', 'src/history'],
   'src/replication': [...belowStorage, ...services, 'src/documents', 'actors/membership', 'actors/runtime'],
   'src/relabel': ['src/base', 'src/model'],
   'src/template': ['src/base', 'src/model'],

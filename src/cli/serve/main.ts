@@ -91,7 +91,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     loaded = hasFallback ? configFiles.loadFirst(() => loadUsable(settings, configFiles)) : loadConfiguration(settings)
     access = await serverAccess(settings, () => member?.hive.membership.table.secret ?? null, logger)
     if (settings.hasHistory) {
-      const { checkHistory } = await import('../../server/history/open.ts')
+      const { checkHistory } = await import('../../server/history.ts')
       checkHistory(settings, nodeDisk())
     }
     if (settings.flags['alertmanager.config.file'] !== '') {

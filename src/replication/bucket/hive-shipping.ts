@@ -1,7 +1,7 @@
 // Decides which node of a hive uploads (shipping.ts). One node is assigned to this, and another takes over if uploads stall. If two nodes
 // upload at once, the bucket has a window twice, and all readers ignore one of the two blocks.
 import type { Clock } from '../../ports/clock.ts'
-import type { Shipping } from '../../history-thread/shipping.ts'
+import type { Shipping } from '../../history/service/shipping.ts'
 
 export type HiveShippingDependencies = Readonly<{
   clock: Pick<Clock, 'nowMs'>

@@ -5,7 +5,7 @@ import type { Coverage } from '../../history/coverage.ts'
 import type { Deletion } from '../../history/deletions.ts'
 import type { NodeId } from '../../model/ids.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { HistoryState } from '../../history-thread/state.ts'
+import type { HistoryState } from '../../history/service/state.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 

@@ -62,7 +62,7 @@ export async function openHiveNode(
       const found = flags['objstore.config-file'] + flags['objstore.config'] === '' ? null : await origin()
       // A data directory of release 0.3 has no record of the deletions that it has applied
       if (found !== null && (found.id || readOrigin(deps.disk, dataDirectory, logger) !== null)) {
-        const { repeatMissedDeletions } = await import('../history/missed-deletions.ts')
+        const { repeatMissedDeletions } = await import('./missed-deletions.ts')
         await repeatMissedDeletions({ ...loaded.config.global, origin: found, appender: alone.appender }, settings, deps)
       }
       await seal({ ...deps, dataDirectory, origin }, write)

@@ -56,7 +56,7 @@ import { requestEveryone } from '../hive/request-everyone.ts'
 import { clusterBackend } from '../hive/cluster-backend.ts'
 import type { HiveNode } from '../hive/open.ts'
 import type { SetupWarnings } from '../hive/setup-warnings.ts'
-import type { ServerHistory } from '../history/open.ts'
+import type { ServerHistory } from '../history.ts'
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import { storageSettings, type OpeningStorage } from '../storage/node-storage.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -298,7 +298,7 @@ export class Server {
     if (member !== null) metrics.collect(() => [...member.hive.metrics(), ...member.storage.metrics()])
     let history: ServerHistory | null = null
     if (hasHistory) {
-      const { openHistory } = await import('../history/open.ts')
+      const { openHistory } = await import('../history.ts')
       const ports = { compute, disk, clock, random, metrics, logger: logger.child({ component: 'history' }) }
       history = this.#history = await openHistory(this.#settings, loaded.config.global.externalLabels, storage, ports, member)
     } else if (!isAgent)

@@ -20,9 +20,9 @@ import type { SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import type { BlockMeta } from '../../../src/tsdb/block/meta.ts'
 import { writeBlock } from '../tsdb/blocks.ts'
-import { BlockChecks } from '../../../src/history-thread/block-checks.ts'
-import { Shipping } from '../../../src/history-thread/shipping.ts'
-import { HistoryState } from '../../../src/history-thread/state.ts'
+import { BlockChecks } from '../../../src/history/service/block-checks.ts'
+import { Shipping } from '../../../src/history/service/shipping.ts'
+import { HistoryState } from '../../../src/history/service/state.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 
 export const hour = 3_600_000

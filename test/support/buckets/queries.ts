@@ -1,7 +1,7 @@
 // Queries over a bucket and a storage in memory, through the stages that a server runs, and the same queries over plain samples.
-import { HistoryQueries } from '../../../src/history-thread/querying.ts'
-import { localStorage } from '../../../src/history-thread/local-storage.ts'
-import { readLeaves } from '../../../src/history-thread/reads.ts'
+import { HistoryQueries } from '../../../src/history/service/querying.ts'
+import { localStorage } from '../../../src/history/service/local-storage.ts'
+import { readLeaves } from '../../../src/history/service/reads.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup, priorities } from '../../../src/base/query-memory/pool.ts'

@@ -1,5 +1,5 @@
 // A single server and a hive with a bucket, in virtual time, behind one interface.
-import { withBucket } from '../../../src/history-thread/queryable.ts'
+import { withBucket } from '../../../src/history/service/queryable.ts'
 import { QueryService } from '../../../src/query/query-service.ts'
 import { shardsQueryable } from '../../../src/query/shards-queryable.ts'
 import { silentLogger } from '../../../src/base/logger.ts'

@@ -1,7 +1,7 @@
 // Windows that cannot be collected, as with a damaged block, must not hold up the others: retention waits for their upload.
 import { expect, it } from 'vitest'
-import { Shipping } from '../../../src/history-thread/shipping.ts'
-import { HistoryState } from '../../../src/history-thread/state.ts'
+import { Shipping } from '../../../src/history/service/shipping.ts'
+import { HistoryState } from '../../../src/history/service/state.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'

@@ -7,7 +7,7 @@ import { finishSteps } from '../../../src/base/steps.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { holding } from '../../../src/history/identity/standing.ts'
-import { startUploadLoop } from '../../../src/server/history/upload-loop.ts'
+import { startUploadLoop } from '../../../src/history/service/upload-loop.ts'
 import { wholeUlid } from '../../../src/tsdb/compact/whole-blocks.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 

@@ -1,6 +1,6 @@
 // Queries over the bucket and the storage give what one source with all samples gives, and report what cannot be read.
 import { describe, expect, it } from 'vitest'
-import { matchersOf } from '../../../src/history-thread/local-series.ts'
+import { matchersOf } from '../../../src/history/service/local-series.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { labelValue } from '../../../src/model/labels.ts'
 import { compileMatchers } from '../../../src/model/matching.ts'

@@ -1,8 +1,8 @@
 // Connects the storage of a server or of a hive to the uploads: they read its windows, and its retention waits for them.
 import { restPart } from '../../replication/bucket/hive-shipping.ts'
-import type { BlockChecks } from '../../history-thread/block-checks.ts'
-import type { ShippedStorage } from '../../history-thread/shipping.ts'
-import type { HistoryState } from '../../history-thread/state.ts'
+import type { BlockChecks } from '../../history/service/block-checks.ts'
+import type { ShippedStorage } from '../../history/service/shipping.ts'
+import type { HistoryState } from '../../history/service/state.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import { lostBy, uploadTest, type LocalBlock } from '../../history/coverage.ts'
@@ -12,7 +12,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { MemberStorage } from '../hive/member-storage.ts'
 import { noticeMsMin } from '../../retention/leaving-blocks.ts'
-import type { Storage } from '../storage/storage.ts'
+import type { Storage } from './storage.ts'
 import { affecting, refuseLosses } from '../../storage/shared/losses.ts'
 
 export type HiveWindows = Pick<MemberStorage, 'collectWindow' | 'collectedBlocks' | 'isClockDoubted' | 'repair'>

@@ -1,10 +1,10 @@
 // Adds the samples in the bucket to reads.
-import type { Queryable } from '../query/queryable.ts'
-import { gapsOf } from '../query/shards-queryable.ts'
-import type { SeriesHolders } from '../storage/shared/operations.ts'
+import type { Queryable } from '../../query/queryable.ts'
+import { gapsOf } from '../../query/shards-queryable.ts'
+import type { SeriesHolders } from '../../storage/shared/operations.ts'
 import { localStorage } from './local-storage.ts'
 import type { HistoryQueries } from './querying.ts'
-import { plainResults } from '../storage/shared/query-protocol.ts'
+import { plainResults } from '../../storage/shared/query-protocol.ts'
 
 /** @param holders serve local samples for the steps that need both them and the bucket. */
 export function withBucket(inner: Queryable, history: HistoryQueries, holders: SeriesHolders): Queryable {

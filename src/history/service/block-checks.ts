@@ -1,14 +1,14 @@
 // Decides when the bucket's blocks are checked (src/history/blocks/check.ts): before the local samples of their time expire, when they
 // are marked for deletion while the storage still has those samples, and for `cluster verify`.
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import type { CheckRequest, CheckResult } from '../history/blocks/check.ts'
-import type { BucketCopy } from '../history/blocks/remove.ts'
-import type { TimeRange } from '../history/cover.ts'
-import type { HistoryStatus } from '../history/history.ts'
-import { finestBlocks, markedAmong, type BucketBlock } from '../history/lost-blocks.ts'
-import { rangeOf, touches } from '../history/ranges.ts'
-import type { Clock } from '../ports/clock.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { CheckRequest, CheckResult } from '../blocks/check.ts'
+import type { BucketCopy } from '../blocks/remove.ts'
+import type { TimeRange } from '../cover.ts'
+import type { HistoryStatus } from '../history.ts'
+import { finestBlocks, markedAmong, type BucketBlock } from '../lost-blocks.ts'
+import { rangeOf, touches } from '../ranges.ts'
+import type { Clock } from '../../ports/clock.ts'
 import type { HistoryState } from './state.ts'
 
 export type BlockChecksDependencies = Readonly<{

@@ -2,16 +2,16 @@
 // and backfilled blocks all take this route, on a single server and in a hive.
 //
 //   observe both sides ─▶ a pending window ─▶ blocks of all shards ─▶ what the bucket lacks of them ─▶ bucket ─▶ record
-import type { TimeRange } from '../history/cover.ts'
-import { compared, neverMs, observed, type Comparison, type Coverage, type Observation } from '../history/coverage.ts'
-import type { HistoryStatus } from '../history/history.ts'
-import { markedAmong } from '../history/lost-blocks.ts'
-import { before, difference, intersection, rangeOf, touches } from '../history/ranges.ts'
-import type { CollectedWindow } from '../history/window.ts'
-import type { Clock } from '../ports/clock.ts'
+import type { TimeRange } from '../cover.ts'
+import { compared, neverMs, observed, type Comparison, type Coverage, type Observation } from '../coverage.ts'
+import type { HistoryStatus } from '../history.ts'
+import { markedAmong } from '../lost-blocks.ts'
+import { before, difference, intersection, rangeOf, touches } from '../ranges.ts'
+import type { CollectedWindow } from '../window.ts'
+import type { Clock } from '../../ports/clock.ts'
 import type { BlockChecks } from './block-checks.ts'
 import type { HistoryState } from './state.ts'
-import { assert } from '../base/assert.ts'
+import { assert } from '../../base/assert.ts'
 
 /** The time [startMs, endMs). */
 export type Window = Readonly<{ startMs: number; endMs: number }>

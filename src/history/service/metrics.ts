@@ -1,6 +1,6 @@
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
-import { operationNames } from '../../history/buckets/guarded.ts'
-import type { HistoryStatus } from '../../history/history.ts'
+import { operationNames } from '../buckets/guarded.ts'
+import type { HistoryStatus } from '../history.ts'
 
 export function historyMetrics(status: HistoryStatus, waitingWindows: number, expiredBlocks: number): MetricFamily[] {
   const { traffic } = status

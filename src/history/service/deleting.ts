@@ -1,17 +1,17 @@
 // Keeps the deletions of the storage and of the bucket (src/history/deletions.ts) equal.
 //
 //   delete_series ─▶ ledger ─▶ this node's state ─▶ other nodes ─▶ bucket          after a restore: bucket ─▶ storage
-import { messageOf, PromhiveError } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { doubted } from '../history/coverage.ts'
-import type { Deletion } from '../history/deletions.ts'
-import type { HistoryStatus } from '../history/history.ts'
-import { missedRenewalsMax } from '../history/identity/claims.ts'
-import type { Clock } from '../ports/clock.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { doubted } from '../coverage.ts'
+import type { Deletion } from '../deletions.ts'
+import type { HistoryStatus } from '../history.ts'
+import { missedRenewalsMax } from '../identity/claims.ts'
+import type { Clock } from '../../ports/clock.ts'
 import type { HistoryState } from './state.ts'
-import type { BatchDeletion } from '../../protocols/bus/batch-parts.ts'
-import type { Labels } from '../model/labels.ts'
-import { implies, requestsOf, type RequestedDeletion } from '../storage/shared/ledger.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { Labels } from '../../model/labels.ts'
+import { implies, requestsOf, type RequestedDeletion } from '../../storage/shared/ledger.ts'
 import { olderDeletions, recordOlderDeletions } from './older-deletions.ts'
 
 export type DeletingDependencies = Readonly<{

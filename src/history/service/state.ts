@@ -1,15 +1,15 @@
 // What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), the deletions that it has applied, and
 // its uploaded blocks. All are statements about this storage's samples, so they are kept in its data directory, and not in a backup.
 // The deletions are only a copy, in memory, of the ledgers of all shards (src/storage/shared/ledger.ts).
-import { PromhiveError } from '../base/errors.ts'
-import type { Logger } from '../base/logger.ts'
-import { noCoverage, type Coverage } from '../history/coverage.ts'
-import type { Deletion } from '../history/deletions.ts'
-import type { Disk } from '../ports/disk.ts'
-import type { TimeRange } from '../history/cover.ts'
-import type { BlockShard } from '../tsdb/block/meta.ts'
-import { count, object, text } from '../base/shape.ts'
-import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { noCoverage, type Coverage } from '../coverage.ts'
+import type { Deletion } from '../deletions.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { TimeRange } from '../cover.ts'
+import type { BlockShard } from '../../tsdb/block/meta.ts'
+import { count, object, text } from '../../base/shape.ts'
+import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
 
 export type HistoryStateDependencies = Readonly<{
   disk: Disk

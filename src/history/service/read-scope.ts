@@ -1,17 +1,17 @@
 // Works out for which times queries need this server's blocks in the bucket, by checking the recorded coverage against the present blocks.
-import type { HistoryState } from '../../history-thread/state.ts'
+import type { HistoryState } from './state.ts'
 import { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { largest, smallest } from '../../base/extremes.ts'
-import type { TimeRange } from '../../history/cover.ts'
-import { uncoveredBy, type Coverage, type LocalBlock } from '../../history/coverage.ts'
-import type { HistoryStatus } from '../../history/history.ts'
-import { before, difference, intersection } from '../../history/ranges.ts'
-import type { ReadScope } from '../../history/reading.ts'
+import type { TimeRange } from '../cover.ts'
+import { uncoveredBy, type Coverage, type LocalBlock } from '../coverage.ts'
+import type { HistoryStatus } from '../history.ts'
+import { before, difference, intersection } from '../ranges.ts'
+import type { ReadScope } from '../reading.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { blockHints } from '../../tsdb/block/meta.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { uploadDelayMs } from '../../history/unlisted.ts'
+import { uploadDelayMs } from '../unlisted.ts'
 
 export type ReadScopeDependencies = Readonly<{
   storage: Readonly<{ workers: StorageWorkers; holders: SeriesHolders; leavingUntilMs(): number }>

@@ -2,10 +2,10 @@
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
-import type { HistoryClient } from '../../history-thread/client.ts'
+import type { HistoryClient } from './client.ts'
 import { ClockJump, trustAfterMs } from '../../storage/main/clock-jump.ts'
-import type { Deleting } from '../../history-thread/deleting.ts'
-import type { Shipping } from '../../history-thread/shipping.ts'
+import type { Deleting } from './deleting.ts'
+import type { Shipping } from './shipping.ts'
 
 /** How often new blocks are looked for, to upload them. */
 const uploadEveryMsUsual = 30_000
