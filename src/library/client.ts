@@ -1,5 +1,5 @@
 // `promhive/client`: metrics for any program. Loads no code of the server. These exports are the public interface.
-import { MetricRegistry, type RegistryOptions } from '../client/registry.ts'
+import { MetricRegistry, type RegistryOptions } from './client/registry.ts'
 
 /** The part of OpenTelemetry's `trace` (from `@opentelemetry/api`) that is needed for exemplars. */
 export type Tracing = Readonly<{
@@ -28,14 +28,14 @@ function spanLabels(trace: Tracing): readonly string[] | null {
   return span === undefined || (span.traceFlags & 1) === 0 ? null : ['trace_id', span.traceId, 'span_id', span.spanId]
 }
 
-export { ConstDesc as Desc, type ConstHistogram, type ConstKind, type ConstMetric, type ConstSummary } from '../client/const-metric.ts'
-export { fqName, type LabelValues, type MetricOptions } from '../client/desc.ts'
-export type { Collector } from '../client/gather.ts'
-export { defaultBuckets, exponentialBuckets, linearBuckets } from '../client/histogram-metric.ts'
-export type { Counter, ExemplarLabels, Gauge, Histogram, Info, StateSet, Summary } from '../client/instruments.ts'
-export type { LabelValue } from '../client/label-table.ts'
-export { AlreadyRegisteredError, MetricError } from '../client/metric-error.ts'
-export type { NativeOptions } from '../client/native-buckets.ts'
+export { ConstDesc as Desc, type ConstHistogram, type ConstKind, type ConstMetric, type ConstSummary } from './client/const-metric.ts'
+export { fqName, type LabelValues, type MetricOptions } from './client/desc.ts'
+export type { Collector } from './client/gather.ts'
+export { defaultBuckets, exponentialBuckets, linearBuckets } from './client/histogram-metric.ts'
+export type { Counter, ExemplarLabels, Gauge, Histogram, Info, StateSet, Summary } from './client/instruments.ts'
+export type { LabelValue } from './client/label-table.ts'
+export { AlreadyRegisteredError, MetricError } from './client/metric-error.ts'
+export type { NativeOptions } from './client/native-buckets.ts'
 export type {
   CounterOptions,
   ExposeOptions,
@@ -45,4 +45,4 @@ export type {
   HistogramOptions,
   RegistryOptions,
   SummaryOptions,
-} from '../client/registry.ts'
+} from './client/registry.ts'

@@ -1,7 +1,7 @@
 // Metrics of a program on Node, with the names in dashboards: those of prom-client and of Prometheus' own libraries.
 import { monitorEventLoopDelay, PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks'
 import v8 from 'node:v8'
-import type { MetricRegistry } from '../client/registry.ts'
+import type { MetricRegistry } from './client/registry.ts'
 import { dataBytes, openFiles, openFilesMax, virtualBytes } from '../ports/node/process-facts.ts'
 
 export type DefaultMetricsOptions = Readonly<{

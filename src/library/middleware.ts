@@ -1,6 +1,6 @@
 // Measures the requests that a program serves, for node:http, express and fastify. Depends on none of them.
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { HistogramOptions, MetricRegistry } from '../client/registry.ts'
+import type { HistogramOptions, MetricRegistry } from './client/registry.ts'
 import { metricsHandler, type HandlerOptions } from './http-handler.ts'
 
 export type RequestMetricsOptions = Readonly<{

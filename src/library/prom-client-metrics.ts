@@ -1,11 +1,11 @@
 // Counter, Gauge, Histogram and Summary with the arguments, defaults and global registry of prom-client,
-// based on the metrics of src/client.
-import { Desc } from '../client/desc.ts'
-import { defaultBuckets, HistogramMetric } from '../client/histogram-metric.ts'
-import type { LabelObject } from '../client/label-table.ts'
-import type { Metric, MetricContext } from '../client/metric.ts'
-import { NumberMetric } from '../client/number-metric.ts'
-import { SummaryMetric } from '../client/summary-metric.ts'
+// based on the metrics of src/library/client.
+import { Desc } from './client/desc.ts'
+import { defaultBuckets, HistogramMetric } from './client/histogram-metric.ts'
+import type { LabelObject } from './client/label-table.ts'
+import type { Metric, MetricContext } from './client/metric.ts'
+import { NumberMetric } from './client/number-metric.ts'
+import { SummaryMetric } from './client/summary-metric.ts'
 import { openMetricsContentType, register, valuesOf, type Aggregator, type MetricObject, type MetricTypeName, type Registered, type Registry } from './prom-client-registry.ts' // prettier-ignore
 
 export type LabelValues<T extends string> = Partial<Record<T, string | number>>

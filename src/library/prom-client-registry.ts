@@ -1,10 +1,10 @@
-// The registry of prom-client. Its metrics are based on src/client, with the names and labels that prom-client allows.
+// The registry of prom-client. Its metrics are based on src/library/client, with the names and labels that prom-client allows.
 import { TextWriter } from '../../protocols/exposition/text-writer.ts'
 import { SampleList } from '../../protocols/exposition/sample-list.ts'
 import type { FamilyWriter, RowLabels } from '../../protocols/exposition/family-writer.ts'
 import { writeFamilies } from '../../protocols/exposition/write.ts'
 import { utf8Bytes } from '../base/bytes.ts'
-import type { Instrument } from '../client/metric.ts'
+import type { Instrument } from './client/metric.ts'
 import { escapeValue, putBytes } from '../../protocols/exposition/text-writer.ts'
 
 export type PrometheusContentType = 'text/plain; version=0.0.4; charset=utf-8'

@@ -1,7 +1,7 @@
 // `promhive/prom-client`: code for prom-client works after changing the import. docs/client.md lists the differences.
 import { isLegacyMetricName } from '../model/labels.ts'
-import { MetricRegistry } from '../client/registry.ts'
-import type { Instrument } from '../client/metric.ts'
+import { MetricRegistry } from './client/registry.ts'
+import type { Instrument } from './client/metric.ts'
 import { collectDefaultMetrics as collect } from './default-metrics.ts'
 import type { Counter, Gauge, Histogram, Summary } from './prom-client-metrics.ts'
 import {
@@ -15,7 +15,7 @@ import {
   type RegistryContentType,
 } from './prom-client-registry.ts'
 
-export { exponentialBuckets, linearBuckets } from '../client/histogram-metric.ts'
+export { exponentialBuckets, linearBuckets } from './client/histogram-metric.ts'
 export { AggregatorRegistry } from './prom-client-cluster.ts'
 export {
   Counter,

@@ -4,7 +4,7 @@ import { messageOf } from '../base/errors.ts'
 import { labelsFrom } from '../model/labels.ts'
 import type { MetricType } from '../model/metadata.ts'
 import { encodeWriteV1, type SentMetadata } from '../../protocols/remote/write-encode.ts'
-import type { MetricRegistry } from '../client/registry.ts'
+import type { MetricRegistry } from './client/registry.ts'
 
 export type SendOptions = Readonly<{
   headers?: Readonly<Record<string, string>>

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { afterAll, describe, expect, it } from 'vitest'
 import { Registry } from '../../src/library/client.ts'
 import { collectDefaultMetrics, metricsHandler } from '../../src/library/exporter.ts'
-import type { Format } from '../../src/client/registry.ts'
+import type { Format } from '../../src/library/client/registry.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../support/processes.ts'
 
 const missing = missingPrograms('prometheus', 'promtool')

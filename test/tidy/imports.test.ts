@@ -67,8 +67,8 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'protocols/http',
   ],
   // libraries for other programs: the metrics, and what is exported of them
-  'src/client': ['src/base', 'src/model', 'protocols'],
-  'src/library': ['src/base', 'src/client', 'src/model', 'src/ports', 'src/yaml', 'src/schema', 'src/config', 'src/api/edge', 'protocols'],
+  'src/library/client': ['src/base', 'src/model', 'protocols'],
+  'src/library': ['src/base', 'src/library/client', 'src/model', 'src/ports', 'src/yaml', 'src/schema', 'src/config', 'src/api/edge', 'protocols'],
   'src/monitors': [
     'src/base',
     'src/model',

@@ -1,6 +1,6 @@
 // Tracks the names of series, so that no two families have series with the same name in any format.
-import type { FamilyHead } from '../../protocols/exposition/family-writer.ts'
-import { openMetricsName } from '../../protocols/exposition/text-writer.ts'
+import type { FamilyHead } from '../../../protocols/exposition/family-writer.ts'
+import { openMetricsName } from '../../../protocols/exposition/text-writer.ts'
 
 export class SeriesNames {
   readonly #series = new Map<string, FamilyHead>()

@@ -1,10 +1,10 @@
 // The values of one label for all series of a metric. Each value has a number, and is stored once, as the text in expositions.
 //
 //   '200', 200 ─▶ id 3 ─▶ `,status="200"` in #pieces[starts[3], ends[3])
-import { growTo } from '../base/grow-column.ts'
-import { utf8Bytes, type ByteWriter } from '../base/bytes.ts'
-import { pushTo } from '../base/multi-map.ts'
-import { escapeValue, putBytes } from '../../protocols/exposition/text-writer.ts'
+import { growTo } from '../../base/grow-column.ts'
+import { utf8Bytes, type ByteWriter } from '../../base/bytes.ts'
+import { pushTo } from '../../base/multi-map.ts'
+import { escapeValue, putBytes } from '../../../protocols/exposition/text-writer.ts'
 
 /** Number of bytes of removed values before the remaining ones are written again. */
 const wasteBytesMax = 64 << 10

@@ -1,8 +1,8 @@
 // A registry of metrics. There is no global one: programs pass their registry to the code that needs it.
-import { ProtobufWriter } from '../../protocols/exposition/protobuf-writer.ts'
-import { pushTo } from '../base/multi-map.ts'
-import { SampleList, type ListedSample } from '../../protocols/exposition/sample-list.ts'
-import { TextWriter } from '../../protocols/exposition/text-writer.ts'
+import { ProtobufWriter } from '../../../protocols/exposition/protobuf-writer.ts'
+import { pushTo } from '../../base/multi-map.ts'
+import { SampleList, type ListedSample } from '../../../protocols/exposition/sample-list.ts'
+import { TextWriter } from '../../../protocols/exposition/text-writer.ts'
 import { Desc, type MetricOptions } from './desc.ts'
 import { gather, isInstrument, type Collector, type Source } from './gather.ts'
 import { defaultBuckets, HistogramMetric } from './histogram-metric.ts'

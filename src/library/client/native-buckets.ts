@@ -1,9 +1,9 @@
 // The exponential buckets of a native histogram that have observations.
 // If there are too many, the histogram starts again, or its resolution is reduced.
 // Source: client_golang prometheus/histogram.go.
-import { exponentialIndex, exponentialSchemaMax, exponentialSchemaMin, reducedIndex } from '../model/histogram-bounds.ts'
-import { noSpans, spansOf } from '../model/histogram-buckets.ts'
-import type { NativeRow, NativeSide } from '../../protocols/exposition/family-writer.ts'
+import { exponentialIndex, exponentialSchemaMax, exponentialSchemaMin, reducedIndex } from '../../model/histogram-bounds.ts'
+import { noSpans, spansOf } from '../../model/histogram-buckets.ts'
+import type { NativeRow, NativeSide } from '../../../protocols/exposition/family-writer.ts'
 
 export type NativeOptions = Readonly<{
   /** Largest ratio between the bounds of neighbouring buckets. */
