@@ -248,10 +248,7 @@ export class Maintenance {
       await this.#deps.workers.request(0, operations.writeWholeBlocks, { directory, plan })
   }
 
-  async #cutStaleSeries(
-    { staleSeriesCompactionThreshold: threshold }: Settings,
-    responses: readonly MaintainResponse[],
-  ): Promise<void> {
+  async #cutStaleSeries({ staleSeriesCompactionThreshold: threshold }: Settings, responses: readonly MaintainResponse[]): Promise<void> {
     const { appender, hive } = this.#deps
     const stale = responses.reduce((sum, response) => sum + response.staleSeries, 0)
     const series = responses.reduce((sum, response) => sum + response.series, 0)

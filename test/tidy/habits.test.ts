@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { expect, it } from 'vitest'
 import { sourceFiles } from './source.ts'
 
-const adapters = /^(src\/(ports|config)\/node|src\/cli|src\/library|src\/server|src\/ui|cluster\/nats|test)\//
+const adapters = /^(src\/(ports|config)\/node|src\/(access|cli|library|server|ui)|cluster\/nats|test)\//
 
 /** Code without comments and string contents: good enough to look for names. */
 function code(text: string): string {

@@ -9,7 +9,7 @@ const belowStorage = [
   'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/relabel', 'src/rules', 'src/schema', 'src/cloud',
   'src/config', 'src/pairs', 'protocols', 'cluster/ports.ts', 'cluster/read-failure.ts', 'cluster/placement',
 ] // prettier-ignore
-const services = ['src/storage', 'src/query', 'src/remote-write', 'src/write-receiver', 'src/history', 'src/history/service']
+const services = ['src/storage', 'src/query', 'src/remote-write', 'src/write-receiver', 'src/history', 'src/retention']
 
 const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/base': [],
@@ -38,8 +38,12 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/storage': belowStorage,
   'src/query': [...belowStorage, 'src/storage', 'src/notifier/payload.ts'],
   'src/remote-write': [...belowStorage, 'src/storage/shared'],
-  'src/history/service': [...belowStorage, 'src/storage/shared', 'src/query', 'src/history'],
+  'src/history/service': [...belowStorage, 'src/storage/shared', 'src/storage/main', 'src/query', 'src/history'],
+  'src/retention': [...belowStorage, 'src/storage', 'src/history/blocks/remove.ts', 'src/history/coverage.ts'],
   'src/replication': [...belowStorage, ...services, 'src/documents', 'actors/membership', 'actors/runtime'],
+  'src/access': ['src/base', 'src/model', 'src/ports', 'src/schema', 'src/config', 'src/api/edge'],
+  'src/backtest': [...belowStorage, 'src/template', 'src/notifier', 'src/alerting', 'actors'],
+  'src/simulation': ['src', 'protocols', 'cluster', 'actors'],
   'src/relabel': ['src/base', 'src/model'],
   'src/template': ['src/base', 'src/model'],
   // a mechanism's file has its section of the configuration, too
@@ -68,7 +72,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   ],
   // libraries for other programs: the metrics, and what is exported of them
   'src/library/client': ['src/base', 'src/model', 'protocols'],
-  'src/library': ['src/base', 'src/library/client', 'src/model', 'src/ports', 'src/yaml', 'src/schema', 'src/config', 'src/api/edge', 'protocols'],
+  'src/library': ['src/base', 'src/model', 'src/ports', 'src/yaml', 'src/schema', 'src/config', 'src/api/edge', 'protocols'],
   'src/monitors': [
     'src/base',
     'src/model',
@@ -87,7 +91,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/server': [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',
     'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/pushgateway', 'src/config', 'src/monitors', 'src/dashboards', 'src/documents', 'src/tracing', 'src/yaml', 'src/schema', 'src/cloud', 'src/api', 'protocols', 'cluster', 'actors',
-    'src/pairs', ...services,
+    'src/pairs', ...services, 'src/replication', 'src/access', 'src/backtest',
   ], // prettier-ignore
   // what the server says is all the browser has of it
   'src/ui': ['protocols/http'],
@@ -96,7 +100,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'cluster/ports.ts': ['src/model'],
   cluster: ['src/base', 'src/model', 'src/ports', 'protocols', 'cluster'],
   actors: [
-    'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',
+    'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/relabel', 'src/template', 'src/discovery',
     'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/schema', 'src/cloud', 'src/config', 'src/documents', 'protocols', 'cluster/ports.ts', 'cluster/placement', 'actors',
     'src/storage', 'src/query',
   ], // prettier-ignore
@@ -150,12 +154,11 @@ it('only the composition root names adapters', () => {
   const broken = relativeImports().filter(
     ([path, imported]) =>
       /^(src\/ports|src\/config|cluster)\/(node|simulated|embedded|nats)\//.test(imported) &&
-      !within(path, 'test') &&
-      !within(path, 'src/cli') &&
-      !within(path, 'src/server') &&
-      !within(path, 'src/library') &&
-      // an adapter itself: it opens the listeners of HTTP
-      path !== 'src/api/edge/server.ts' &&
+      !['test', 'src/cli', 'src/server', 'src/simulation', 'src/library'].some((folder) => within(path, folder)) &&
+      // A backtest runs an Alertmanager on a simulated clock
+      !within(path, 'src/backtest') &&
+      // Adapters themselves: they open the listeners of HTTP, and connect the libraries for logins
+      !['src/api/edge/server.ts', 'src/access'].some((adapter) => within(path, adapter)) &&
       !/^(src\/ports|src\/config|cluster)\/(node|simulated|embedded|nats)\//.test(path),
   )
   expect(broken.map(([path, imported]) => `${path} imports ${imported}`)).toEqual([])
