@@ -43,6 +43,7 @@ export async function seal(deps: SealDependencies, write: (directory: string) =>
   for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
     for (const name of blockNames(disk, from))
       if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`)) linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
+  disk.syncDirectory(blocks)
   disk.rename(unfinished, sealedDirectory(dataDirectory))
   disk.syncDirectory(`${dataDirectory}/promhive`)
 }
