@@ -29,3 +29,19 @@ it('ends the lives of nodes that have left and are unresponsive for hours', asyn
   expect(sent).toEqual([0, 1].map((shard) => ({ shard, samples: 0, publisher, sequence: 1 })))
   stop()
 })
+
+it.each([
+  ['the planner ends each departure once', 1, 2],
+  ['another node ends none', 3, 0],
+])('%s of a node that leaves twice', async (_, number, records) => {
+  const clock = simulatedClock(1.7e12)
+  const nodes = [{ number: 1, state: 'member' }, { number: 2, state: 'left' }, { number: 3, state: 'member' }] // prettier-ignore
+  const membership = { number, table: { nodes, rows: [{}] }, isAlive: (node) => node !== 2, sinceHeartbeatMs: () => Infinity }
+  let offset = 0
+  releaseDepartedWriters({ membership, log: { append: async () => ({ kind: 'ok', offset: ++offset }) }, clock })
+  for (const state of ['left', 'member', 'left']) {
+    nodes[1].state = state
+    await clock.advance(1_200_000)
+  }
+  expect(offset).toBe(records)
+})

@@ -1,10 +1,13 @@
-// Samples that are read from a replica's storage and written or sent again keep their start times.
+// The samples that only a diverged replica has reach the log. They keep their start times, also when remote write reads them.
 import { expect, it } from 'vitest'
 import { handOver } from '../../../src/replication/replicas/hand-over.ts'
 import { storedRecords } from '../../../src/replication/sending/stored-records.ts'
 import { decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { equals } from '../../../src/model/matcher.ts'
+import { afterPromises } from '../../../src/ports/node/turn.ts'
 
 const nowMs = 1.7e12
 const span = { fromMs: nowMs, toMs: nowMs + 1 }
@@ -16,7 +19,7 @@ const series = [
 const holders = { requestAll: async () => [] }
 const startsOf = ({ startTimes, histograms }) => [[...(startTimes ?? [])], histograms.map(({ startTimeMs }) => startTimeMs)]
 
-it('in the log, after a replica has diverged', async () => {
+it('keeps start times in the log, after a replica has diverged', async () => {
   const batches = []
   const appender = { appendDeletion() {}, open: () => 0, release: () => {}, append: async (batch) => batches.push(batch) }
   const workers = { modulusOf: () => 1, requestOwner: async () => span, requestAbout: async () => [series] }
@@ -24,7 +27,7 @@ it('in the log, after a replica has diverged', async () => {
   expect(batches.map(startsOf)).toEqual([[[0, 5], [7]]])
 })
 
-it('in remote write, after a log was lost', async () => {
+it('keeps start times in remote write, after a log was lost', async () => {
   const stored = { since: async () => span, samples: async () => series, base: () => null, ageMsMax: 1e9 }
   const [{ bytes }] = await Array.fromAsync(storedRecords(stored, 1, 2 ** 32, 1))
   expect(startsOf(decodeWriteBatch(bytes))).toEqual([[0, 5], [7]])
@@ -45,4 +48,88 @@ it('releases the series that it has opened if the replica fails', async () => {
     'the worker has failed',
   )
   expect(released).toEqual([1, 2])
+})
+
+/** A deletion of series `name` from `startMs` to `endMs`, as the ledger has it for the record at `offset`. */
+function deletion(id, offset, name, startMs, endMs) {
+  return { offset, startMs, endMs, matchers: [equals('__name__', name)], request: { id, startMs, endMs, ofAllServers: false } }
+}
+
+/**
+ * Hands over what a replica has after offset 10: `stored` has the times of each series. `log` has what has become durable, and when.
+ * `own` is the replica's ledger, and `others` that of the hive. `failure` is what an append throws at a time.
+ */
+async function handedOver(stored, { own = [], others = [], failure = (_ms) => null, wantedMs = Infinity } = {}) {
+  const clock = simulatedClock(1_000_000, afterPromises)
+  const [log, batches, guards, names] = [[], [], [], []]
+  const all = Object.values<number[]>(stored).flat()
+  const read = ({ startMs, endMs }) =>
+    Object.entries<number[]>(stored)
+      .map(([name, times]) => ({ labels: ['__name__', name], times: times.filter((ms) => startMs <= ms && ms <= endMs) }))
+      .map((one) => ({ ...one, values: one.times.map((ms) => ms / 2) }))
+      .filter(({ times }) => times.length > 0)
+  let reads = 0
+  const workers = {
+    modulusOf: () => 2,
+    requestOwner: async () => ({ fromMs: Math.min(...all), toMs: Math.max(...all) }),
+    requestAbout: async (_, { name }, range) => (name === 'status' ? [{ ledger: range.withLedger ? own : [] }] : (reads++, [read(range)])),
+  }
+  const appender = {
+    open: ([, name]) => names.push(name) - 1,
+    release: () => {},
+    async appendDeletion({ request, reapplies }) {
+      await clock.sleep(5)
+      if (reapplies === undefined) log.push(`${clock.monotonicMs()}: ${request.id}`)
+      else guards.push(reapplies)
+    },
+    async append(batch) {
+      await clock.sleep(10)
+      if (failure(clock.monotonicMs()) !== null) throw failure(clock.monotonicMs())
+      batches.push(batch)
+      const samples = Array.from({ length: batch.length }, (_, i) => `${names[batch.handles[i]]}@${batch.times[i]}`)
+      log.push(`${clock.monotonicMs()}: ${samples.join(' ')}`)
+    },
+  }
+  const deps = { workers, holders: { requestAll: async () => [{ ledger: others }] }, appender, clock }
+  const ended = handOver(deps, 0, 10, () => clock.monotonicMs() < wantedMs).then(({ samples }) => ({ samples, log: [...log] }))
+  const [result] = await Promise.all([ended, clock.advance(5_000)])
+  return { ...result, batches, guards, names, reads }
+}
+
+it('appends each sample once, a minute at a time, and resolves when all are durable', async () => {
+  const { samples, log, batches, names } = await handedOver({ a: [1_000, 60_999, 61_000, 181_000], b: [2_000] })
+  expect([samples, names]).toEqual([5, ['a', 'b']])
+  expect(log).toEqual(['10: a@1000 a@60999 b@2000', '20: a@61000', '30: a@181000'])
+  expect(batches[0]).toMatchObject({ values: Float64Array.of(500, 30_499.5, 1_000), startTimes: null, lateMs: 1_059_000 })
+})
+
+it('ends a batch with the series that brings it to 5,000 samples', async () => {
+  const timesOf = (length) => Array.from({ length }, (_, i) => i)
+  const { batches } = await handedOver({ a: timesOf(4_999), b: timesOf(1), c: timesOf(2) })
+  expect(batches.map(({ length }) => length)).toEqual([5_000, 2])
+})
+
+it('first repeats the deletions that the log lacks, and leaves out what the replica has missed to delete', async () => {
+  const own = [
+    deletion('shared', 10, 'c', 0, 9),
+    deletion('diverged', 11, 'a', 4, 9),
+    { ...deletion('of an older release', 12, 'a', 0, 9), request: undefined },
+    deletion('never applied', Infinity, 'b', 1, 1),
+  ]
+  const others = [deletion('missed', 20, 'a', 2, 3), deletion('later', 21, 'a', 70_000, 80_000)]
+  const { log, guards } = await handedOver({ a: [1, 2, 3, 4], b: [1, 2] }, { own, others })
+  expect(log).toEqual(['5: diverged', '10: never applied', '20: a@1 a@4 b@2'])
+  expect(guards).toEqual([{ startMs: 1, endMs: 60_000, known: ['shared', 'diverged', 'never applied', 'missed'] }])
+})
+
+const unavailable = new PromhiveError('UNAVAILABLE', 'NATS is down')
+
+it('retries a failed append twice a second, but not after a bug', async () => {
+  expect((await handedOver({ a: [1] }, { failure: (ms) => (ms < 600 ? unavailable : null) })).log).toEqual(['1030: a@1'])
+  await expect(handedOver({ a: [1] }, { failure: () => new Error('a bug') })).rejects.toThrow('a bug')
+})
+
+it('stops retrying and reading once it is no longer wanted', async () => {
+  const failure = (ms) => (ms < 100 ? unavailable : null)
+  expect(await handedOver({ a: [1, 100_000] }, { failure, wantedMs: 100 })).toMatchObject({ log: [], reads: 1 })
 })

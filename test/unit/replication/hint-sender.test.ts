@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { HintSender, addHints } from '../../../src/replication/spooling/hint-sender.ts'
+import { afterPromises } from '../../../src/ports/node/turn.ts'
 
 /** Node 1 writes, and all three nodes have the shard. */
 function hive(recordBytes = 10) {
@@ -92,4 +93,92 @@ it('sends the records of other shards although a node has no replica yet of one 
   })
   await Promise.all([sender.send(1), clock.advance(100)])
   expect(seen).toEqual([1, 2, 3])
+})
+
+/** Node 1 has spooled records of these sizes for each shard. `requests` has those to other nodes, as "time node: shard.sequence …". */
+function spooler(rows, sizes) {
+  const clock = simulatedClock(1.7e12, afterPromises)
+  const world = { isAlive: true, isFailing: false, lacking: [], requests: [] }
+  const recordsOf = (shard) => sizes[shard].map((length, i) => ({ offset: i + 1, publisher: 1, sequence: i + 1, bytes: { length } }))
+  const request = async (node, { records }) => {
+    world.requests.push(`${clock.monotonicMs()} ${node}:${records.map(({ shard, record }) => ` ${shard}.${record.sequence}`).join('')}`)
+    await clock.sleep(10)
+    if (world.isFailing) throw new Error('no response')
+    return world.lacking.splice(0)
+  }
+  const spool = { isSettled: (shard) => sizes[shard].length === 0, unapplied: (shard, after) => recordsOf(shard).slice(after) }
+  const membership = { number: 1, table: { rows }, isAlive: () => world.isAlive }
+  return { clock, world, sender: new HintSender({ clock, spool, peers: { request }, membership }) }
+}
+
+it('sends what an earlier run has spooled to the in-sync and partial replicas of its shard, and then checks once a second', async () => {
+  const { clock, world } = spooler([{ ready: [2], partial: [3] }, { ready: [3] }, { ready: [4] }], [[1], [1], []]) // prettier-ignore
+  await clock.advance(1_000)
+  expect(world.requests).toEqual(['0 2: 0.1', '0 3: 0.1 1.1', '1000 2:', '1000 3:'])
+})
+
+it('ends a request after the record that exceeds 4 MiB', async () => {
+  const { clock, world } = spooler([{ ready: [2] }, { ready: [2] }], [[4 << 20, 1, 4 << 20], [1, 4 << 20, 1, (4 << 20) - 1, 1]]) // prettier-ignore
+  await clock.advance(500)
+  expect(world.requests).toEqual(['0 2: 0.1 0.2', '10 2: 0.3 1.1', '20 2: 1.2 1.3', '30 2: 1.4 1.5'])
+})
+
+it.each([
+  ['four times if the node is alive', true, [0, 110, 220, 330]],
+  ['once if it is down', false, [0]],
+])('attempts a delivery %s', async (_, isAlive, timesMs) => {
+  const { clock, world } = spooler([{ ready: [2] }], [[1]])
+  Object.assign(world, { isAlive, isFailing: true })
+  await clock.advance(999)
+  expect(world.requests).toEqual(timesMs.map((ms) => `${ms} 2: 0.1`))
+})
+
+it.each([
+  ['has responded again', true, 10],
+  ['is down', false, 0],
+])('waits for a node only while it is alive and responds: it %s', async (_, isAlive, expectedMs) => {
+  const { clock, world, sender } = spooler([{ ready: [2] }], [[1]])
+  world.isFailing = true
+  await clock.advance(50)
+  Object.assign(world, { isAlive, isFailing: false })
+  await clock.advance(450)
+  const sent = sender.send(0).then(() => clock.monotonicMs() - 500)
+  await clock.advance(100)
+  expect(await sent).toBe(expectedMs)
+})
+
+it.each([false, true])('sends nothing and leaves no timer once it has stopped (failing: %s)', async (isFailing) => {
+  const { clock, world, sender } = spooler([{ ready: [2] }], [[5 << 20, 1]])
+  world.isFailing = isFailing
+  await clock.advance(5)
+  sender.stop()
+  await Promise.all([sender.send(0), clock.advance(200)])
+  expect([world.requests, clock.pending]).toEqual([['0 2: 0.1'], 0])
+})
+
+it('starts over at once if a node has lost its hints', async () => {
+  const { clock, world } = spooler([{ ready: [2] }], [[1]])
+  await clock.advance(500)
+  world.lacking = [0]
+  await clock.advance(1_000)
+  expect(world.requests).toEqual(['0 2: 0.1', '1000 2:', '1010 2: 0.1'])
+})
+
+it('has no timer while nothing is spooled', async () => {
+  const { clock, sender } = spooler([{ ready: [2] }], [[]])
+  expect(clock.pending).toBe(0)
+  sender.stop()
+  await sender.send(0)
+  expect(clock.pending).toBe(0)
+})
+
+it('passes each shard its own hints, and returns the shards that refuse them', async () => {
+  const got = []
+  const workers = { requestOwner: async (shard, _, hints) => got.push(hints) > 0 && shard === 0 }
+  const after = [{ shard: 1, publisher: 1, sequence: 4 }]
+  expect(await addHints(workers, { records: [{ shard: 0, record: 'a' }], after })).toEqual([1])
+  expect(got).toEqual([
+    { shard: 0, after: [], records: ['a'] },
+    { shard: 1, after, records: [] },
+  ])
 })

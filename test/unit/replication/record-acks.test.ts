@@ -4,6 +4,8 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { RecordAcks } from '../../../src/replication/writing/record-acks.ts'
 import { superseded } from '../../../src/storage/shared/refusals.ts'
 import { publisherEpochs } from '../../../src/storage/shared/publishers.ts'
+import { embeddedBus } from '../../../cluster/embedded/bus.ts'
+import { afterPromises } from '../../../src/ports/node/turn.ts'
 
 const unfenced = { fence: null, noteEpoch: () => {} }
 const answering = { sinceFailureMs: Infinity }
@@ -167,4 +169,144 @@ it('no ack overtakes one of its shard that waits for the disk', async () => {
   await clock.advance(30)
   apply(0, 3)
   expect(offsets).toEqual([100, 1, 2, 3])
+})
+
+/** Node 1 has the replicas of `rows`, and node 2 writes. `acks` has what node 2 gets, and `messages` the bytes of rejections in each. */
+function leaderAndWriter(rows = [{ ready: [1, 2] }], log = answering) {
+  const clock = simulatedClock(1.7e12, afterPromises)
+  const bus = embeddedBus(clock)
+  const [acks, messages] = [[], []]
+  bus.subscribe('hive.applied.*', ({ body }) => messages.push(body.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0)))
+  const membership = { number: 1, table: { rows }, isAlive: () => true, isClaimed: () => false, isPartitioned: false, ...unfenced }
+  const writing = { ...membership, number: 2, noteEpoch: (epoch) => epoch > 1 && (writing.fence = { kind: 'superseded' }) }
+  const [leader, writer] = [membership, writing].map((one) => new RecordAcks(bus, one, clock, log))
+  writer.onAck((shard, offset, refusals, isPartial, modulus) =>
+    acks.push({ shard, offset, refusals, isPartial, modulus, atMs: clock.monotonicMs() }),
+  )
+  const apply = (offset, { shard = 0, refusals = null, publisher = 2 * publisherEpochs + 1, modulus = 1, written = undefined } = {}) =>
+    leader.applied(shard, offset, refusals, publisher, modulus, written)
+  const times = () => acks.map(({ offset, atMs }) => `${offset} at ${atMs}`)
+  return { clock, membership, leader, writer, acks, messages, apply, times }
+}
+
+it('sends no ack once it is fenced, not even one that was waiting', async () => {
+  const { clock, membership, apply, times } = leaderAndWriter()
+  apply(1)
+  apply(2, { written: clock.sleep(20) })
+  await clock.advance(10)
+  membership.fence = { kind: 'displaced' }
+  await clock.advance(20)
+  apply(3)
+  await clock.advance(10_000)
+  expect(times()).toEqual(['1 at 0'])
+})
+
+it('sends the acks for a writer in one message, each with its own rejections and modulus', async () => {
+  const { clock, acks, messages, apply } = leaderAndWriter([{ ready: [1] }, { ready: [1] }, { ready: [1] }])
+  const sent = [
+    { shard: 2, offset: 7, refusals: null, modulus: 1 },
+    { shard: 0, offset: 8, refusals: Uint32Array.of(3, 1), modulus: 4 },
+    { shard: 1, offset: 9, refusals: null, modulus: 2 },
+  ]
+  for (const ack of sent) apply(ack.offset, ack)
+  await clock.settle()
+  expect([acks, messages]).toMatchObject([sent, [8]])
+})
+
+it('fences a writer if any ack of a message is for a newer process', async () => {
+  const { clock, acks, apply } = leaderAndWriter([{ ready: [1] }, { ready: [1] }])
+  apply(1, { publisher: 2 * publisherEpochs + 2 })
+  apply(1, { shard: 1 })
+  await clock.settle()
+  expect(acks).toEqual([])
+})
+
+// prettier-ignore
+it.each([
+  [[128, 128], [256]],
+  [[128, 64, 65], [192, 65]],
+  [[0, 300], [300]],
+  [[300, 0], [300, 0]],
+])('sends rejections of %j KiB in messages of %j KiB', async (sizes, expected) => {
+  const { clock, acks, messages, apply } = leaderAndWriter()
+  for (const [i, size] of sizes.entries()) apply(i + 1, { refusals: size === 0 ? null : new Uint32Array(size * 256) })
+  await clock.settle()
+  expect([messages.map((bytes) => bytes / 1024), acks.length]).toEqual([expected, sizes.length])
+})
+
+it('sends no ack for a record that no node has written, and takes none after it has stopped', async () => {
+  const { clock, writer, acks, messages, apply } = leaderAndWriter()
+  apply(1, { publisher: 1 })
+  await clock.settle()
+  expect(messages).toEqual([])
+  writer.stop()
+  apply(2)
+  await clock.settle()
+  expect([messages, acks]).toEqual([[0], []])
+})
+
+it.each([
+  [7_999, true],
+  [8_000, false],
+])('%i ms after its last ack as the leader, a node still sends acks without delay: %s', async (waitMs, isAcked) => {
+  const rows = [{ ready: [1, 2] }]
+  const { clock, membership, leader, apply, times } = leaderAndWriter(rows)
+  await clock.advance(10_000)
+  expect(leader.acknowledges(0)).toBe(true)
+  apply(1)
+  rows[0] = { ready: [2, 1] }
+  membership.isClaimed = () => true
+  await clock.advance(waitMs)
+  expect(leader.acknowledges(0)).toBe(isAcked)
+  apply(2)
+  await clock.advance(10_000)
+  expect(times().slice(1)).toEqual(isAcked ? ['2 at 17999'] : [])
+})
+
+it('holds acks in order for a heartbeat if it applies a record while it is partitioned', async () => {
+  const { clock, membership, apply, times } = leaderAndWriter()
+  membership.isPartitioned = true
+  apply(1)
+  await clock.advance(1_000)
+  membership.isPartitioned = false
+  apply(2)
+  await clock.advance(500)
+  apply(3)
+  membership.isPartitioned = true
+  apply(4)
+  await clock.advance(2_000)
+  expect(times()).toEqual(['1 at 1100', '2 at 1100', '3 at 1500', '4 at 2600'])
+})
+
+it('holds each ack for six seconds while another node claims the shard, and none afterwards', async () => {
+  const { clock, membership, apply, times } = leaderAndWriter()
+  membership.isClaimed = () => clock.monotonicMs() < 8_000
+  for (const [offset, waitMs] of [1_000, 7_005, 0].entries()) {
+    apply(offset)
+    await clock.advance(waitMs)
+  }
+  expect(times()).toEqual(['0 at 6000', '1 at 7000', '2 at 8005'])
+})
+
+it.each([
+  [4_999, [1], false],
+  [5_000, [1], true],
+  [0, [1, 2], true],
+  [0, [2], true],
+])('the preferred leader, sure of NATS for %i ms and with heartbeats of %j, acks at once: %s', async (sureMs, alive, isAcked) => {
+  const { clock, membership, acks, apply } = leaderAndWriter(undefined, { sinceFailureMs: 0, sureMs })
+  membership.isAlive = (node) => alive.includes(node)
+  apply(1)
+  await clock.settle()
+  expect(acks).toHaveLength(isAcked ? 1 : 0)
+})
+
+it('no ack overtakes the second of two that wait for the disk', async () => {
+  const { clock, apply, times } = leaderAndWriter()
+  apply(1, { written: clock.sleep(20) })
+  apply(2, { written: clock.sleep(40) })
+  await clock.advance(30)
+  apply(3)
+  await clock.advance(30)
+  expect(times()).toEqual(['1 at 20', '2 at 40', '3 at 40'])
 })
