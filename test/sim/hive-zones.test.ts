@@ -1,6 +1,6 @@
 // Queries read from a replica in their node's zone where there is one, and still see every acknowledged sample.
 import { expect, it, vi } from 'vitest'
-import { HiveLog } from '../../src/replication/writing/hive-log.ts'
+import { LogStatus } from '../../src/replication/writing/log-status.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import { seededRng } from '../../src/base/rng.ts'
@@ -34,7 +34,7 @@ it('reads in its own zone, from leaders while NATS confirms nothing, and misses 
   const { world, rng, readBy } = await hiveIn({ a: 'east', b: 'west', c: 'east', d: 'west' })
   expect([await readBy('a'), await readBy('d')]).toEqual([['a', 'c'], ['b', 'd']]) // prettier-ignore
 
-  const lookup = vi.spyOn(HiveLog.prototype, 'endOf').mockRejectedValue(new PromhiveError('UNAVAILABLE', 'NATS does not respond'))
+  const lookup = vi.spyOn(LogStatus.prototype, 'endOf').mockRejectedValue(new PromhiveError('UNAVAILABLE', 'NATS does not respond'))
   expect(await readBy('a')).toEqual(names)
   lookup.mockRestore()
   await world.clock.advance(11_000)

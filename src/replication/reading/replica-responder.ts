@@ -51,11 +51,11 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   get quietMs(): number {
-    return this.#deps.hiveLog.unsureMs
+    return this.#deps.hiveLog.status.unsureMs
   }
 
   probe(): Promise<void> {
-    return this.#deps.hiveLog.refresh(0).then(
+    return this.#deps.hiveLog.status.refresh(0).then(
       () => {},
       () => {},
     )
@@ -66,14 +66,15 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   written(shard: ShardId): Offset {
-    return this.#deps.hiveLog.written(shard)
+    return this.#deps.hiveLog.writer(shard).written
   }
 
   progress(): ShardProgress | null {
     const { membership, replicas, workers, hiveLog } = this.#deps
     const { table, number, isPartitioned, fence } = membership
     const shards = [...table.rows.keys()]
-    if (isPartitioned || fence !== null || shards.some((shard) => hiveLog.hasHints(shard) || replicas.isSplitting(shard))) return null
+    if (isPartitioned || fence !== null || shards.some((shard) => hiveLog.writer(shard).hasHints || replicas.isSplitting(shard)))
+      return null
     const isSteady = (shard: ShardId): boolean => replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
     const led = shards.filter((shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLack(shard))
     const offsets = shards.map((shard) => this.written(shard))
@@ -152,10 +153,10 @@ export class ReplicaResponder implements OwnReplicas {
     const spooled = await hiveLog.newestSpooled(shards)
     const ends = shards.map(async (shard) => {
       const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
-      const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
+      const applied = { end: Math.max(this.written(shard), received, hiveLog.status.confirmed.firstEnd(shard) ?? 0), isSure: false }
       if (isPartitioned) return applied
       const confirm = async (): Promise<typeof applied> => {
-        const end = await hiveLog.endOf(shard)
+        const end = await hiveLog.status.endOf(shard)
         // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So trust the end only if
         // it reaches all offsets known here, and the log exists.
         const row = table.rows[shard]
@@ -172,12 +173,12 @@ export class ReplicaResponder implements OwnReplicas {
       ends: found.map(({ end }) => end),
       ...(here !== undefined && { here }),
       places: shards.map((shard) => workers.positionOf(shard)),
-      applied: shards.map((shard) => hiveLog.discardedTo(shard)),
-      acked: shards.map((shard) => hiveLog.ackedTo(shard)),
+      applied: shards.map((shard) => hiveLog.writer(shard).discardedTo),
+      acked: shards.map((shard) => hiveLog.writer(shard).ackedTo),
       isSure: found.map(({ isSure }) => isSure),
       isLost: shards.map((shard) => !workers.isFollowing(shard)),
-      isForgotten: shards.map((shard) => hasCrashed && hiveLog.confirmed.firstEnd(shard) === undefined),
-      completeMs: shards.map((shard) => Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.confirmed.completeMs(shard))),
+      isForgotten: shards.map((shard) => hasCrashed && hiveLog.status.confirmed.firstEnd(shard) === undefined),
+      completeMs: shards.map((shard) => Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.status.confirmed.completeMs(shard))),
       kept: spooled,
       table: table.revision > revision ? encodeTable(table) : null,
     }
@@ -194,15 +195,15 @@ export class ReplicaResponder implements OwnReplicas {
     // `presentMs` is the time since another node can last have led the shard: since its heartbeat last claimed that, or since this node's
     // last partition, in which it would have missed such a claim. Only a pause in both the responses from NATS and the heartbeats counts as
     // a partition. A pause in the responses alone means that there were few writes, and one in the heartbeats alone that a peer was down.
-    const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
-    return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
+    const presentMs = Math.min(Math.max(hiveLog.status.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
+    return hiveLog.status.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }
 
   /** Fetches the end of a shard's log. If that fails, it throws so that another replica is tried, or returns 0 in the last attempt. */
   async #endOf(shard: ShardId, isPatient: boolean): Promise<number> {
     const { hiveLog } = this.#deps
     try {
-      return await hiveLog.endOf(shard)
+      return await hiveLog.status.endOf(shard)
     } catch (thrown) {
       if (!isPatient) throw thrown
       return 0

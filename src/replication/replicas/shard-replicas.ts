@@ -241,7 +241,7 @@ export class ShardReplicas {
   /** Creates a partial replica from the records that the log still contains, because no node with an in-sync replica is alive. */
   async #startPartial(shard: ShardId): Promise<void> {
     const { membership, workers, fetcher, hiveLog, logger } = this.#deps
-    await hiveLog.refresh(shard)
+    await hiveLog.status.refresh(shard)
     if (this.#stopped || membership.table.rows[shard]!.partial?.includes(membership.number) !== true) return
     fetcher.clear(shard)
     const { rows } = membership.table
@@ -269,7 +269,7 @@ export class ShardReplicas {
     if (replica.isReporting) return
     replica.isReporting = true
     const { membership, hiveLog, clock } = this.#deps
-    const hasResent = (row: TableRow): boolean => hiveLog.hasResent(shard, logOf(row))
+    const hasResent = (row: TableRow): boolean => hiveLog.writer(shard).hasResent(logOf(row))
     const reported = hasResent(membership.table.rows[shard]!)
       ? membership.changeLogs!(shard, (row) => (hasResent(row) ? withBrought(row, membership.number) : null))
       : clock.sleep(retryMs)
@@ -284,7 +284,7 @@ export class ShardReplicas {
   /** Whether a live node's in-sync replica has reached the end of the log, and all records of the local replica. */
   async #isInSyncElsewhere(shard: ShardId): Promise<boolean> {
     const { membership, peers, hiveLog, workers } = this.#deps
-    const { end } = await hiveLog.refresh(shard)
+    const { end } = await hiveLog.status.refresh(shard)
     // NATS reports a lost log as empty, so the local replica may be further ahead.
     const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
     const about = { shards: [shard], total: totalOf(membership.table), offsets: [offset], isLookedUp: false, isPatient: false }
@@ -351,7 +351,7 @@ export class ShardReplicas {
    */
   async #catchUp(shard: ShardId): Promise<void> {
     const { workers, hiveLog, clock } = this.#deps
-    const { end } = await hiveLog.refresh(shard)
+    const { end } = await hiveLog.status.refresh(shard)
     for (let waitedMs = 0; workers.receivedTo(shard) < end; waitedMs += busyPollMs) {
       if (this.#held(shard) !== 'current') return
       if (waitedMs > requestDeadlineMs)
@@ -392,7 +392,7 @@ export class ShardReplicas {
   /** Drops a partial or unassigned replica, but only if the log has all its records: otherwise it may hold the only copy of some. */
   async #dropSpare(shard: ShardId): Promise<void> {
     const { workers, hiveLog } = this.#deps
-    const { end } = await hiveLog.refresh(shard)
+    const { end } = await hiveLog.status.refresh(shard)
     if (end < workers.receivedTo(shard) || !this.isInUse(shard))
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that this node has`, { shard })
     await this.#drop(shard, false)

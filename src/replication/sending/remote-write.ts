@@ -79,7 +79,7 @@ export class HiveRemoteWrite {
       if (this.#senders.length === 0)
         for (const shard of table.rows.keys()) if (this.#file.bases(shard).length > 0) void this.#reportRemoved(shard)
       await this.#end()
-      hiveLog.sendAlong(false)
+      hiveLog.setRemoteWrite(false)
       this.#file.clear()
     } else if (this.#senders.length === 0) await this.#begin(config)
   }
@@ -104,7 +104,7 @@ export class HiveRemoteWrite {
    */
   async #begin(config: SenderConfig): Promise<void> {
     const { hiveLog, membership, remoteWrite } = this.#deps
-    hiveLog.sendAlong(true)
+    hiveLog.setRemoteWrite(true)
     this.#config = config
     const poll = (): void => void this.#poll()
     this.#stopPolling = [membership.onChange(poll), every(remoteWrite.clock, pollEveryMs, poll)]

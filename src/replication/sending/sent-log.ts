@@ -98,23 +98,27 @@ export class SentLog implements RetainedLog {
    * will repeat.
    */
   get repeatedUntil(): number {
-    const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
+    const begin = this.#logStart
     return begin === 1 ? 0 : Math.max(begin + repeatedRecords, this.#rebuiltAt)
   }
 
   isRebuilt(offset: Offset): boolean {
-    return offset < this.#deps.hiveLog.beginOf(this.#deps.shard)
+    return offset < this.#logStart
+  }
+
+  get #logStart(): Offset {
+    return this.#deps.hiveLog.writer(this.#deps.shard).logStart ?? 1
   }
 
   get isFull(): boolean {
-    return this.#deps.hiveLog.isFull
+    return this.#deps.hiveLog.status.isFull
   }
 
   /** The estimated size of the log in NATS, based on the average size of the records received here. */
   get bytes(): number {
     const { records, bytes } = this.#seen
     // A stream that NATS has lost starts at 1 again, far below the offsets of the current log. The offsets in between are not records.
-    const first = Math.max(this.first(), this.#deps.hiveLog.beginOf(this.#deps.shard))
+    const first = Math.max(this.first(), this.#logStart)
     return Math.max(0, this.end() + 1 - first) * (records === 0 ? recordBytesMin : bytes / records)
   }
 
@@ -130,7 +134,7 @@ export class SentLog implements RetainedLog {
       yield record
       next++
     }
-    const begin = this.#deps.hiveLog.beginOf(this.#deps.shard)
+    const begin = this.#logStart
     if (next < begin) {
       const lostEnd = this.#deps.lostEnd()
       if (next - 1 !== before.at(-1)?.offset || next <= lostEnd) {

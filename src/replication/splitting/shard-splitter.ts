@@ -74,7 +74,7 @@ export class ShardSplitter {
   /**
    * Whether all members have seen the table that asks for the next split. The marker must wait for this: only a writer that knows of the
    * split spools the shard's records before it stops waiting for their acks, so that they reach the child even if the writer crashes
-   * (`spoolBeforeSplit` in hive-log.ts).
+   * (`spoolUnacked` in shard-writer.ts).
    */
   #isAnnounced(): boolean {
     const { membership } = this.#deps

@@ -16,7 +16,7 @@ import type { OnApplied } from '../writing/record-acks.ts'
 export type SplitWriterDependencies = Readonly<{
   membership: Pick<Membership, 'table'>
   appender: Pick<LogAppender, 'shards' | 'split' | 'applied'>
-  hiveLog: Pick<HiveLog, 'use' | 'split' | 'applied'>
+  hiveLog: Pick<HiveLog, 'writer'>
 }>
 
 export class SplitWriter {
@@ -38,7 +38,7 @@ export class SplitWriter {
     const { membership, appender, hiveLog } = this.#deps
     while (appender.shards < membership.table.rows.length) {
       const child = appender.shards
-      hiveLog.use(child, logOf(membership.table.rows[child]!))
+      hiveLog.writer(child).setLogStart(logOf(membership.table.rows[child]!))
       this.#passOn(child, appender.split())
     }
     this.#release()
@@ -47,7 +47,8 @@ export class SplitWriter {
   /** Copies the parent's records to a child. The appender itself sends the child those from `beforeSequence` on. */
   #passOn(child: ShardId, beforeSequence: number): void {
     const parent = parentOf(child)
-    const copied = this.#deps.hiveLog.split(parent, child, beforeSequence)
+    const { hiveLog } = this.#deps
+    const copied = hiveLog.writer(parent).passOn(hiveLog.writer(child), beforeSequence)
     if (copied === null) return
     this.#copying[parent] = (this.#copying[parent] ?? 0) + 1
     void copied.then(() => {
@@ -62,7 +63,7 @@ export class SplitWriter {
     const [shard, offset, refusals, isPartial, modulus] = ack
     const isKnown = shard < appender.shards && modulus <= modulusOf(shard, appender.shards)
     if (!isKnown || this.#copying[shard]! > 0) return void this.#held.push(ack)
-    hiveLog.applied(shard, offset)
+    hiveLog.writer(shard).ack(offset)
     appender.applied(shard, offset, refusals, isPartial)
   }
 

@@ -8,7 +8,7 @@ import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Serial } from '../../base/serial.ts'
 import type { ShardId } from '../../model/ids.ts'
-import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 import type { HintedRecord } from '../../storage/shared/operations.ts'
@@ -36,6 +36,11 @@ export class SpoolSplit {
   /** Whether the copy to this child is queued or running. */
   isPending(child: ShardId): boolean {
     return this.#pending.has(child)
+  }
+
+  /** Whether a copy to any child of this shard is queued or running. */
+  isCopyingFrom(parent: ShardId): boolean {
+    return this.#pending.size > 0 && this.#pending.keys().some((child) => parentOf(child) === parent)
   }
 
   /** Waits until the copy to this child has ended, and resolves with true. Gives up with false while copying waits for disk space. */

@@ -88,7 +88,7 @@ async function sealSamples(deps: FencedExitDependencies): Promise<void> {
     // Wait until the replicas have replayed the records on their disk, so that the blocks include those. `positionOf` is null until then.
     while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null)) await clock.sleep(retryMs)
     for (const shard of shards)
-      await workers.requestOwner(shard, operations.sealRecords, { shard, records: await hiveLog.unapplied(shard), directory })
+      await workers.requestOwner(shard, operations.sealRecords, { shard, records: await hiveLog.writer(shard).unapplied(), directory })
     await workers.snapshotTo(directory, false)
   }
   await appender.drain()

@@ -13,7 +13,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { acknowledgerOf, type Membership } from '../../../actors/membership/membership.ts'
 import { publisherEpochs } from '../../storage/shared/publishers.ts'
 import { supersededBy } from '../../storage/shared/refusals.ts'
-import type { HiveLog } from './hive-log.ts'
+import type { LogStatus } from './log-status.ts'
 import { ackGraceMs, busyPollMs, heartbeatDueMs, unresponsiveMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
@@ -46,7 +46,7 @@ export class RecordAcks {
   readonly #bus: Bus
   readonly #membership: Membership
   readonly #clock: Clock
-  readonly #log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>
+  readonly #log: Pick<LogStatus, 'sinceFailureMs' | 'sureMs'>
   /** By shard: when this node last sent an ack as its leader. */
   readonly #leaderMs: number[] = []
   readonly #unsubscribe: () => void
@@ -59,7 +59,7 @@ export class RecordAcks {
   readonly #afterWrite = new Map<number, Promise<void>>()
   #onApplied: OnApplied = () => {}
 
-  constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>) {
+  constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<LogStatus, 'sinceFailureMs' | 'sureMs'>) {
     this.#log = log
     this.#clock = clock
     this.#bus = bus

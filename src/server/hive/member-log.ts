@@ -1,15 +1,15 @@
 // Opens the logs of a hive on one of its nodes, with the files in which that node keeps records that NATS may lack.
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
-import type { TableRow } from '../../../protocols/bus/cluster-table.ts'
-import type { HiveLog } from '../../replication/writing/hive-log.ts'
+import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import { HiveLog } from '../../replication/writing/hive-log.ts'
+import type { LogStatus } from '../../replication/writing/log-status.ts'
 import { ReceivedRecords } from '../../replication/writing/received-records.ts'
-import { Spool } from '../../replication/spooling/spool.ts'
 import { SpooledSeries } from '../../replication/spooling/spooled-series.ts'
 import { newestSnapshotOffset } from '../../storage/shared/shard-files.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { MemberStorageDependencies } from './member-parts.ts'
 
-export type LocalRecords = Readonly<{ spool: Spool; received: ReceivedRecords }>
+export type LocalRecords = Readonly<{ log: HiveLog; received: ReceivedRecords }>
 
 /** The limit for records that wait on disk for the NATS servers. */
 const spoolBytesMax = 16 * 2 ** 30
@@ -22,13 +22,13 @@ export function isAlone({ ready }: TableRow, node: NodeId): boolean {
 /** @param show passes a shard's spooled records to its replicas, for queries. */
 export async function openMemberLog(
   deps: MemberStorageDependencies,
-  hiveLog: HiveLog,
+  status: LogStatus,
   show: (shard: ShardId) => Promise<void>,
 ): Promise<LocalRecords> {
   const { log, disk, dataDirectory, logger, membership, clock } = deps
   const results = await Promise.allSettled(
     membership.table.rows.map(async (_, shard) => {
-      await hiveLog.refresh(shard)
+      await status.refresh(shard)
       const row = membership.table.rows[shard]!
       if (membership.isPartitioned || !isAlone(row, membership.number) || row.logs !== undefined || (await log.isThere(shard))) return
       // if this node founds a hive with existing data, the logs continue after its snapshots
@@ -42,19 +42,10 @@ export async function openMemberLog(
     logger,
   )
   const received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
-  const spool = new Spool({
-    log: spoolLog,
-    bytes: () => spoolLog.size().bytes,
-    bytesMax: spoolBytesMax,
-    shards: membership.table.rows.length,
-    send: (shard, record, id) => hiveLog.send(shard, record, id),
-    show,
-    clock,
-    logger,
-  })
-  hiveLog.keepIn(spool, received, series, logger)
+  const spool = { log: spoolLog, bytes: () => spoolLog.size().bytes, bytesMax: spoolBytesMax, show }
+  const hiveLog = new HiveLog({ log, status, logStarts: membership.table.rows.map(logOf), spool, series, received, clock, logger })
   const failed = results.find((result) => result.status === 'rejected')
   if (failed !== undefined)
     logger.warn({ err: String(failed.reason) }, 'The logs of the hive are unavailable: queries see the samples on this node')
-  return { spool, received }
+  return { log: hiveLog, received }
 }

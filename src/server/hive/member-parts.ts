@@ -109,7 +109,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     ...deps,
     replicas,
     own,
-    recordsSpooled: () => hiveLog.recordsSpooled,
+    recordsSpooled: () => hiveLog.spool.records,
     bring: (files, from) => receiveBrought(files, from).then(openBlocks),
     exchangeImports: (...given) => repair.imports.exchange(...given),
   })
@@ -154,7 +154,7 @@ function unsettledLogs({ membership, workers, hiveLog }: MemberStorageDependenci
   const { rows } = membership.table
   const owed = rows.filter(({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity).length
   const lost = rows.filter((_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard)).length
-  const [{ outdated }, { recordsSpooled }] = [replicas, hiveLog]
+  const [{ outdated }, recordsSpooled] = [replicas, hiveLog.spool.records]
   return [
     ...(lost === 0 ? [] : [`the NATS servers lack the logs of ${lost} shards, and new ones are begun`]),
     ...(owed === 0 ? [] : [`${owed} shards lack samples that other nodes may have, and wait for them`]),

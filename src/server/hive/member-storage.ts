@@ -11,7 +11,8 @@ import { firstShardsOf, logOf, shardHeadBytes, totalOf } from '../../../protocol
 import { accountingOf, allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { RecordAcks } from '../../replication/writing/record-acks.ts'
-import { HiveLog } from '../../replication/writing/hive-log.ts'
+import type { HiveLog } from '../../replication/writing/hive-log.ts'
+import { LogStatus } from '../../replication/writing/log-status.ts'
 import { LogChanges } from '../../replication/replicas/log-changes.ts'
 import type { PeerResponderDependencies } from '../../replication/peers/peer-responder.ts'
 import { Peers } from '../../replication/peers/peers.ts'
@@ -48,7 +49,7 @@ export class MemberStorage implements HivePart {
   /** Resolves if this process is fenced, once its samples are safe and it should exit. */
   readonly fenced = this.#opened.promise.then(({ fenced }) => fenced)
   readonly #deps: MemberStorageDependencies
-  readonly #log: HiveLog
+  readonly #logStatus: LogStatus
   readonly #acks: RecordAcks
   readonly #peers: Peers
   readonly #origins: BlockOrigins
@@ -78,8 +79,8 @@ export class MemberStorage implements HivePart {
     this.id = membership.table.hive
     this.#origins = new BlockOrigins({ ...deps, hive: this.id })
     this.horizon = new RetentionHorizon(deps.bus, deps.clock)
-    this.#log = new HiveLog(deps.log, deps.clock)
-    this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#log)
+    this.#logStatus = new LogStatus(deps.log, deps.clock)
+    this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#logStatus)
     this.#peers = new Peers(deps.http, membership, deps.clock)
     this.#changes = new LogChanges({
       ...deps,
@@ -89,14 +90,15 @@ export class MemberStorage implements HivePart {
       begins: (...log) => this.#begins(...log),
       parentOf: (child) => this.#parts?.replicas.parentOf(child) ?? 'waiting',
       joined: () => this.#parts?.replicas.joined(),
-      discardedTo: (shard) => this.#log.discardedTo(shard),
-      ackedTo: (shard) => this.#log.ackedTo(shard),
+      discardedTo: (shard) => this.#records?.log.writer(shard).discardedTo ?? 0,
+      ackedTo: (shard) => this.#records?.log.writer(shard).ackedTo ?? 0,
       newestMs: async (shard) => (await this.#workers?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
       isTorn: (...replica) => this.#isTorn(...replica),
     })
-    this.#useLogs()
+    const { rows, split } = membership.table
+    rows.forEach((row, shard) => deps.log.expect(shard, logOf(row)))
+    if (split !== undefined) this.#split.resolve()
     // a replica that is no longer in the table may have samples that others lack
-    const { rows } = membership.table
     // the replica of a child has files from its start, and is created before its row
     const isFirstOwner = (shard: ShardId): boolean => shard < this.firstShards && isAlone(rows[shard]!, membership.number)
     this.held = Array.from({ length: Math.max(rows.length, hiveShardsMax) }, (_, shard) => shard).filter(
@@ -130,9 +132,14 @@ export class MemberStorage implements HivePart {
     return !this.#hasEnded && this.#records?.received.isNew !== false && offset <= (this.#found.get(shard) ?? -1)
   }
 
+  /** Available once `openLog` has resolved. */
+  get #log(): HiveLog {
+    return this.#records!.log
+  }
+
   #useLogs(): void {
     const { rows, split } = this.#deps.membership.table
-    rows.forEach((row, shard) => this.#log.use(shard, logOf(row)))
+    rows.forEach((row, shard) => this.#log.writer(shard).setLogStart(logOf(row)))
     if (split !== undefined) this.#split.resolve()
   }
 
@@ -146,7 +153,7 @@ export class MemberStorage implements HivePart {
   }
 
   async openLog(): Promise<HiveLog> {
-    this.#records = await openMemberLog(this.#deps, this.#log, (shard) => this.#parts?.hints.send(shard) ?? Promise.resolve())
+    this.#records = await openMemberLog(this.#deps, this.#logStatus, (shard) => this.#parts?.hints.send(shard) ?? Promise.resolve())
     return this.#log
   }
 
@@ -237,7 +244,8 @@ export class MemberStorage implements HivePart {
   }
 
   async beforeUnacked(shard: ShardId): Promise<void> {
-    if (nextToSplit(this.#deps.membership.table) === shard) await this.#log.spoolBeforeSplit(shard)
+    // Records that land after the split marker reach only the parent. This node must send them to the child too, even after a crash.
+    if (nextToSplit(this.#deps.membership.table) === shard) await this.#log.writer(shard).spoolUnacked()
   }
 
   continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
@@ -248,7 +256,7 @@ export class MemberStorage implements HivePart {
     const { membership } = this.#deps
     this.#hasEnded = hasEnded
     this.#workers = workers
-    this.#log.announceBy(appender)
+    this.#log.attachAppender(appender)
     this.#useLogs()
     const writer = new SplitWriter({ membership, appender, hiveLog: this.#log })
     this.#acks.onAck(writer.onAck)
@@ -261,7 +269,7 @@ export class MemberStorage implements HivePart {
       workers,
       appender,
       hiveLog: this.#log,
-      spool: this.#records!.spool,
+      spool: this.#log.spool,
       peers: this.#peers,
       origins: this.#origins,
       hasCrashed: !hasEnded,
@@ -294,11 +302,11 @@ export class MemberStorage implements HivePart {
   }
 
   get recordsSpooled(): number {
-    return this.#log.recordsSpooled
+    return this.#records?.log.spool.records ?? 0
   }
 
   get isLogUnresponsive(): boolean {
-    return this.#log.isUnanswered
+    return this.#logStatus.isUnresponsive
   }
 
   metrics(): MetricFamily[] {
@@ -393,7 +401,7 @@ export class MemberStorage implements HivePart {
   }
 
   announceAgain(shard: ShardId): void {
-    this.#log.announceAgain(shard)
+    this.#log.writer(shard).announceAgain()
   }
 
   unsettled(): string[] {
@@ -401,7 +409,7 @@ export class MemberStorage implements HivePart {
   }
 
   resendsFrom(shard: ShardId): number {
-    return this.#log.resendsFrom(shard)
+    return this.#log.writer(shard).resendsFrom
   }
 
   stop(): void {

@@ -27,7 +27,7 @@ export class RecentSamples {
   #times = new Float64Array(256)
   #end = 0
 
-  /** @param isInHive the log of a hive doubles the appender's sequence numbers (src/replication/writing/hive-log.ts). */
+  /** @param isInHive the log of a hive doubles the appender's sequence numbers (src/replication/writing/shard-writer.ts). */
   constructor(head: Head, clock: Pick<Clock, 'monotonicMs'>, isInHive: boolean) {
     this.#head = head
     this.#clock = clock

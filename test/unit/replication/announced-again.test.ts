@@ -1,7 +1,6 @@
 // A replica of a shard that begins in the middle of the log has missed which series the refs of writers stand for.
 // Whoever writes hears of that, and announces them again.
 import { expect, it } from 'vitest'
-import { HiveLog } from '../../../src/replication/writing/hive-log.ts'
 import { LogAppender } from '../../../src/storage/main/appender.ts'
 import { giveBackRefs, newOutbox, takeRef } from '../../../src/storage/main/shard-outbox.ts'
 import { countsLength } from '../../../src/storage/shared/counts.ts'
@@ -13,6 +12,7 @@ import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
+import { openHiveLog } from '../../support/hive/writer.ts'
 
 it('series that a new replica does not know are announced again', async () => {
   const clock = simulatedClock(1_000_000)
@@ -26,16 +26,16 @@ it('series that a new replica does not know are announced again', async () => {
     const refusals = []
     const at = ++offset
     replica.apply(at, publisher, sequence, bytes, new Float64Array(countsLength), refusals)
+    log.writer(0).ack(at)
     clock.after(1, () => appender.applied(0, at, refusals.length === 0 ? null : Uint32Array.from(refusals)))
     return { kind: 'ok', offset: at }
   }
-  const log = new HiveLog({ append, expect() {} }, clock)
-  log.keepIn({ isTrimmed: () => true, holds: () => false, applied() {}, keep: async () => ({}) })
+  const { hiveLog: log } = await openHiveLog({ log: { append, expect() {} }, clock })
   const appender = new LogAppender({
     log, clock, shards: 1, publisher: 1, lingerMs: 1, appliedWaitMs: 1_000, outstandingBytesMax: 1 << 20,
-    resendsFrom: () => Infinity, announceAgain: (shard) => log.announceAgain(shard),
+    resendsFrom: () => Infinity, announceAgain: (shard) => log.writer(shard).announceAgain(),
   }) // prettier-ignore
-  log.announceBy(appender)
+  log.attachAppender(appender)
   const handles = Uint32Array.of(appender.open(['a', '1']), appender.open(['a', '2']))
   const write = async () => {
     const batch = { length: 2, handles, values: Float64Array.of(1, 2), times: null, timeMs: clock.nowMs() }

@@ -10,13 +10,11 @@ import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
-import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import { HiveLog } from '../../../src/replication/writing/hive-log.ts'
-import { Spool } from '../../../src/replication/spooling/spool.ts'
 import { countsLength } from '../../../src/storage/shared/counts.ts'
 import { publisherEpochs } from '../../../src/storage/shared/publishers.ts'
 import { Shard } from '../../../src/storage/worker/shard.ts'
+import { openHiveLog } from '../../support/hive/writer.ts'
 
 it('has the samples of a record that was sent, spooled and came late', async () => {
   const startMs = 1.7e12
@@ -36,23 +34,19 @@ it('has the samples of a record that was sent, spooled and came late', async () 
   }
   let isAway = true
   const onItsWay = []
-  const hiveLog = new HiveLog(
-    {
-      async append(_, bytes, id) {
-        if (isAway) {
-          onItsWay.push([id, bytes.slice()])
-          await clock.sleep(2_000)
-          return { kind: 'ambiguous', why: 'no answer' }
-        }
-        apply(id, bytes)
-        return { kind: 'ok', offset }
-      },
+  const log = {
+    expect() {},
+    async append(_, bytes, id) {
+      if (isAway) {
+        onItsWay.push([id, bytes.slice()])
+        await clock.sleep(2_000)
+        return { kind: 'ambiguous', why: 'no answer' }
+      }
+      apply(id, bytes)
+      return { kind: 'ok', offset }
     },
-    clock,
-  )
-  const log = await openEmbeddedLog({ disk, directory: '/kept', pause: () => Promise.resolve() })
-  const parts = { log, bytes: () => 0, bytesMax: 1e9, shards: 1, show: () => Promise.resolve(), clock, logger: silentLogger }
-  hiveLog.keepIn(new Spool({ ...parts, send: (...given) => hiveLog.send(...given) }))
+  }
+  const { hiveLog } = await openHiveLog({ log, clock, publisher: publisherEpochs })
 
   const outcome = hiveLog.append(0, record(startMs), { publisher: publisherEpochs, sequence: 1 })
   await clock.advance(3_000)

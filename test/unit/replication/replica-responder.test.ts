@@ -18,9 +18,10 @@ it.each([
     workers: { holds: () => false, isFollowing: () => true, positionOf: () => null },
     log: { isThere: async () => isThere },
     hiveLog: {
-      endOf: async () => end, written: () => written, newestSpooled: async () => [], discardedTo: () => 0, ackedTo: () => 0, unsureMs: 0,
-      confirmed: { firstEnd: () => undefined, completeMs: () => -Infinity },
-    }, // prettier-ignore
+      status: { endOf: async () => end, unsureMs: 0, confirmed: { firstEnd: () => undefined, completeMs: () => -Infinity } },
+      writer: () => ({ written, discardedTo: 0, ackedTo: 0 }),
+      newestSpooled: async () => [],
+    },
     clock: simulatedClock(),
   })
   expect((await responder.view([0], 1)).isSure).toEqual([isSure])

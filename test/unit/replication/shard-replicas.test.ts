@@ -55,7 +55,7 @@ function node(rows, held, changes = {}) {
       return { release: async () => void done.push(`release ${shard}`) }
     },
   }
-  const hiveLog = { forget() {}, refresh: async () => ({ end: 5 }), sureMs: Infinity, confirmed: { completeMs: () => 0 } }
+  const hiveLog = { forget() {}, status: { refresh: async () => ({ end: 5 }), sureMs: Infinity, confirmed: { completeMs: () => 0 } } }
   const log = { end: () => 5, refresh: async () => {} }
   const peers = { request: async () => [] }
   const parts = { membership, workers, fetcher, hiveLog, log, peers, clock, logger: silentLogger, isTorn: () => false, ...changes }
@@ -157,7 +157,7 @@ it.each([
   const { clock, membership, ...parts } = node([{ ready: [1, 2], learning: [] }], [1])
   Object.assign(membership, { steadyMs, unclaimedMs: () => unclaimedMs })
   const endOf = () => Promise.reject(new Error('refuses'))
-  Object.assign(parts.hiveLog, { sureMs, endOf, confirmed: { completeMs: () => clock.monotonicMs() - completeMs } })
+  Object.assign(parts.hiveLog.status, { sureMs, endOf, confirmed: { completeMs: () => clock.monotonicMs() - completeMs } })
   const answers = new ReplicaResponder({ clock, membership, ...parts })
   const outcome = answers.request({}, null, { shards: [0], offsets: [5], isLookedUp: false, isPatient: false }).then(
     () => 'answers',

@@ -1,17 +1,17 @@
 // The spool never drops a record, and knows when replicas have applied all of them.
 import { expect, it, vi } from 'vitest'
-import { HiveLog } from '../../../src/replication/writing/hive-log.ts'
-import { Spool } from '../../../src/replication/spooling/spool.ts'
+import { recentMs } from '../../../actors/membership/timers.ts'
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { Spool } from '../../../src/replication/spooling/spool.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { openHiveLog } from '../../support/hive/writer.ts'
 
 /** A writer whose NATS takes records of up to 1,000 bytes. `accepted` has the sizes of those that it has taken. */
 async function writer() {
   const clock = simulatedClock(1.7e12)
-  const log = await openEmbeddedLog({ disk: simulatedDisk(seededRng(1)), directory: '/kept', pause: () => Promise.resolve() })
   const nats = {
     isDown: false,
     recordBytesMax: 1_000,
@@ -26,12 +26,9 @@ async function writer() {
       return { kind: 'ok', offset }
     },
   }
-  const hiveLog = new HiveLog(nats, clock)
   const logger = { ...silentLogger, info: () => {}, warn: vi.fn() }
-  const send = (...given) => hiveLog.send(...given)
-  const spool = new Spool({ log, bytes: () => 0, bytesMax: 1e9, shards: 1, show: async () => {}, clock, logger, send })
-  hiveLog.keepIn(spool)
-  hiveLog.use(0, 1)
+  const { hiveLog } = await openHiveLog({ log: nats, clock, logger })
+  const { spool } = hiveLog
   let sequence = 0
   const write = async (bytes) => {
     const outcome = hiveLog.append(0, new Uint8Array(bytes), { publisher: 1, sequence: ++sequence })
@@ -57,9 +54,9 @@ it('keeps a record that has become too large for NATS, and says what to change',
 it('resends an acked record that is too large for a new log as soon as the limit is raised', async () => {
   const { clock, nats, hiveLog, write } = await writer()
   await write(900)
-  hiveLog.applied(0, 1)
+  hiveLog.writer(0).ack(1)
   Object.assign(nats, { accepted: [], recordBytesMax: 500 })
-  hiveLog.use(0, 2 ** 32)
+  hiveLog.writer(0).setLogStart(2 ** 32)
   expect(await write(100)).toBe('spooled')
   nats.recordBytesMax = 1_000
   await clock.advance(1_000)
@@ -80,7 +77,7 @@ it('is settled by an ack that overtakes the response of NATS', async () => {
   nats.isDown = true
   await write(100)
   expect(spool.isSettled(0)).toBe(false)
-  Object.assign(nats, { isDown: false, beforeResponse: (offset) => hiveLog.applied(0, offset) })
+  Object.assign(nats, { isDown: false, beforeResponse: (offset) => hiveLog.writer(0).ack(offset) })
   await clock.advance(1_000)
   expect(spool.isSettled(0)).toBe(true)
 })
@@ -88,8 +85,30 @@ it('is settled by an ack that overtakes the response of NATS', async () => {
 it('is settled by an ack that arrives while its record is written to disk', async () => {
   const { hiveLog, spool, write } = await writer()
   await write(100)
-  const spooled = hiveLog.spoolBeforeSplit(0)
-  hiveLog.applied(0, 1)
+  const spooled = hiveLog.writer(0).spoolUnacked()
+  hiveLog.writer(0).ack(1)
   await spooled
   expect(spool.isSettled(0)).toBe(true)
+})
+
+it.each([
+  [recentMs - 1, [1]],
+  [recentMs + 1, []],
+])('a spooled record was applied %i ms before its log is lost: sent again are %j', async (afterMs, expected) => {
+  const clock = simulatedClock(1.7e12)
+  const log = await openEmbeddedLog({ disk: simulatedDisk(seededRng(1)), directory: '/kept', pause: () => Promise.resolve() })
+  const sent = []
+  const send = async (_shard, _bytes, { sequence }) => ({ kind: 'ok', offset: sent.push(sequence) })
+  const spool = new Spool({ log, bytes: () => 0, bytesMax: 1e9, shards: 1, show: async () => {}, clock, logger: silentLogger, send })
+  await spool.keep(0, new Uint8Array(100), { publisher: 1, sequence: 1 })
+  await clock.advance(1)
+  spool.applied(0, 1)
+  await clock.advance(afterMs)
+  expect(sent.splice(0)).toEqual([1])
+  spool.unapply(0)
+  spool.again(0)
+  await clock.advance(2 * recentMs)
+  expect(sent).toEqual(expected)
+  // A record that was sent again stays until the new log's replicas have applied it
+  expect(spool.isTrimmed(0)).toBe(expected.length === 0)
 })

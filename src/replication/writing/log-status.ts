@@ -1,0 +1,98 @@
+// What this node knows about the logs in NATS: whether NATS responds, and where each log ends.
+import { partitionedMs, unresponsiveMs } from '../../../actors/membership/timers.ts'
+import type { AppendOutcome, SharedLog } from '../../../cluster/ports.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { ConfirmedEnds } from '../reading/confirmed-ends.ts'
+
+/** How long a log counts as full after it has rejected a record. */
+const fullMs = 30_000
+
+export class LogStatus {
+  /** Up to what time each local replica is known to be complete. */
+  readonly confirmed = new ConfirmedEnds()
+  readonly #log: Pick<SharedLog, 'refresh'>
+  readonly #clock: Clock
+  /** When NATS last rejected a record because the log was full. */
+  #fullMs = -Infinity
+  /** When NATS last responded, and when a request last failed. "The log is full" counts as a response. */
+  #respondedMs: number
+  #failedMs = -Infinity
+  /** Since when no append has got a response; Infinity while appends get responses. */
+  #failingSinceMs = Infinity
+  /** When the last NATS outage longer than `partitionedMs` ended. */
+  #sureSinceMs: number
+
+  constructor(log: Pick<SharedLog, 'refresh'>, clock: Clock) {
+    this.#log = log
+    this.#clock = clock
+    this.#respondedMs = this.#sureSinceMs = clock.monotonicMs()
+  }
+
+  /**
+   * How long this node has been out of touch with the logs, so that its replicas may lack records of other nodes. Failed appends count
+   * too: for a few seconds, a NATS server without quorum still reports a possibly stale end of the log, but accepts no records.
+   */
+  get unsureMs(): number {
+    return this.#clock.monotonicMs() - Math.min(this.#respondedMs, this.#failingSinceMs)
+  }
+
+  /** How long NATS has been responding, also to appends, without an outage longer than `partitionedMs`. */
+  get sureMs(): number {
+    return this.unsureMs > partitionedMs ? 0 : this.#clock.monotonicMs() - this.#sureSinceMs
+  }
+
+  /** Time since a request to NATS last failed. */
+  get sinceFailureMs(): number {
+    return this.#clock.monotonicMs() - this.#failedMs
+  }
+
+  /** Whether JetStream has not responded for several seconds. Heartbeats cannot show this: a server without quorum still relays them. */
+  get isUnresponsive(): boolean {
+    return this.#failedMs > this.#respondedMs && this.#clock.monotonicMs() - this.#respondedMs > unresponsiveMs
+  }
+
+  /** Whether NATS has recently rejected records because a log was full. */
+  get isFull(): boolean {
+    return this.#clock.monotonicMs() - this.#fullMs < fullMs
+  }
+
+  /** Fetches a log's current start and end. Throws UNAVAILABLE if NATS does not respond. */
+  async refresh(shard: ShardId): Promise<Readonly<{ first: Offset; end: Offset }>> {
+    const startMs = this.#clock.monotonicMs()
+    try {
+      const ends = await this.#log.refresh(shard)
+      this.#noteResponse(true)
+      // A server without quorum may report a stale end, so trust the end only up to the time when appends began to fail.
+      this.confirmed.confirm(shard, ends.end, Math.min(startMs, this.#failingSinceMs))
+      return ends
+    } catch (thrown) {
+      this.#noteResponse(false)
+      throw thrown
+    }
+  }
+
+  /** The end of a log, for callers that must not miss a record. Throws UNAVAILABLE if the end is uncertain. */
+  async endOf(shard: ShardId): Promise<Offset> {
+    const { end } = await this.refresh(shard)
+    if (this.#failingSinceMs < Infinity)
+      throw new PromhiveError('UNAVAILABLE', `cannot determine the end of shard ${shard}'s log: NATS accepts no records`, { shard })
+    return end
+  }
+
+  /** Notes the outcome of an append that began at `startMs`. */
+  noteAppend({ kind }: AppendOutcome, startMs: number): void {
+    const hasResponded = kind === 'ok' || kind === 'full'
+    this.#noteResponse(hasResponded)
+    this.#failingSinceMs = hasResponded ? Infinity : Math.min(this.#failingSinceMs, startMs)
+    if (kind === 'full') this.#fullMs = this.#clock.monotonicMs()
+  }
+
+  #noteResponse(hasResponded: boolean): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (this.unsureMs > partitionedMs) this.#sureSinceMs = nowMs
+    if (hasResponded) this.#respondedMs = nowMs
+    else this.#failedMs = nowMs
+  }
+}

@@ -1,0 +1,316 @@
+// Writes this node's records to the log of one shard. NATS may be down, and may even lose records that it has accepted, so the writer keeps
+// each record until the replicas have it on their disks:
+//
+//   append ──accepted by NATS──▶ unacked ──ack──▶ recent ──some seconds──▶ discarded
+//      │                            │               │
+//      │ not within a second        │ no ack in two seconds, or the log is lost
+//      ▼                            ▼               │ the log is lost
+//   spooled ◀───────────────────────┴───────────────┘
+//
+// The spool (spool.ts) resends its records through `send`. Records that do not fit into the spool stay unacked, and are resent from memory.
+// Announcements of the node's open series go first, because the replica that a new log continues from may not know their refs.
+import type { AppendOutcome, SharedLog } from '../../../cluster/ports.ts'
+import { isRepeatable, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
+import { assert } from '../../base/assert.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { RecordLog } from '../../storage/main/appender.ts'
+import type { OpenSeries } from '../../storage/main/open-series.ts'
+import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
+import type { SpoolSplit } from '../splitting/spool-split.ts'
+import { whyTooBig, type Spool } from '../spooling/spool.ts'
+import type { SpooledSeries } from '../spooling/spooled-series.ts'
+import type { LogStatus } from './log-status.ts'
+import { RecentRecords, type SentRecord } from './recent-records.ts'
+import { UnackedRecords } from './unacked-records.ts'
+
+/** The first wait before an append is repeated. The wait doubles until the record is spooled. */
+const firstRetryMs = 50
+const spoolAfterMs = 1_000
+/** A record that NATS has accepted but no replica has applied within this time may be lost, and is spooled. */
+const unackedMs = 2_000
+
+const justReplaced: AppendOutcome = { kind: 'unavailable', why: 'the log has just been replaced' }
+
+/** This node's appender. It can repeat its announcements, the entries that map series refs to labels. */
+export interface Announcer {
+  readonly publisher: number
+  openSeries(shard: ShardId): OpenSeries
+  limitsOf(shard: ShardId): LimitsOf
+  /** Called when a log that starts at `first` has replaced a lost log. Records in the lost log get no ack; they are resent. */
+  replaced(shard: ShardId, first: Offset): void
+}
+
+/** What the writers of all shards share. */
+export type ShardWriterDependencies = Readonly<{
+  log: Pick<SharedLog, 'append' | 'expect' | 'recordBytesMax'>
+  status: LogStatus
+  spool: Spool
+  spoolSplit: SpoolSplit
+  series: SpooledSeries
+  clock: Clock
+  /** Null until the appender exists. The spool sends the records of earlier runs before that. */
+  announcer: () => Announcer | null
+  /** The publisher id under which a superseded process sends its own records (fenced-exit.ts); otherwise null. */
+  alias: () => number | null
+}>
+
+export class ShardWriter {
+  readonly #shard: ShardId
+  readonly #deps: ShardWriterDependencies
+  readonly #unacked = new UnackedRecords((record) => this.#recent.add(record, this.#deps.clock.monotonicMs()))
+  #recent = new RecentRecords()
+  #logStart: Offset | null = null
+  #written: Offset = 0
+  /** Grows when resending begins. If it changes during an append, the record may have gone to the lost log. */
+  #generation = 0
+  /** The publisher that last announced its open series in the log. The spool may also have records of this node's earlier runs. */
+  #announcedPublisher: number | null = null
+  /** The appender's sequence of the last record that was sent for an earlier run of this node. */
+  #earlierSequence = Infinity
+  #isWatching = false
+
+  constructor(shard: ShardId, deps: ShardWriterDependencies) {
+    this.#shard = shard
+    this.#deps = deps
+  }
+
+  /** The first offset of the shard's current log; null until this node has followed the split that adds the shard. */
+  get logStart(): Offset | null {
+    return this.#logStart
+  }
+
+  /** The offset up to which a replica must have applied the log for a query to see this node's writes; 0 if there are none. */
+  get written(): Offset {
+    return this.#written
+  }
+
+  /** The offset of this node's last record that a replica has acked; 0 if none. */
+  get ackedTo(): Offset {
+    return this.#unacked.ackedTo
+  }
+
+  /** The offset of this node's last record that was acked so long ago that it is no longer kept for resending; 0 if none. */
+  get discardedTo(): Offset {
+    return this.#recent.discardedTo
+  }
+
+  /** Whether some records of this node may be known to replicas only as hints. */
+  get hasHints(): boolean {
+    return this.#isSpooling || !this.#deps.spool.isSettled(this.#shard)
+  }
+
+  get #isSpooling(): boolean {
+    return this.#deps.spool.holds(this.#shard) || this.#deps.spoolSplit.isPending(this.#shard)
+  }
+
+  /**
+   * The appender's sequence of the oldest record that may be resent, whose series the appender must remember; Infinity if there is none.
+   * 0 while the spool has records, because spooled records may be of any age.
+   */
+  get resendsFrom(): number {
+    if (!this.#deps.spool.isTrimmed(this.#shard) || this.#isSpooling) return 0
+    return Math.floor(Math.min(this.#recent.firstSequence, this.#unacked.all[0]?.record.sequence ?? Infinity) / 2)
+  }
+
+  /** Whether replicas have applied all that this node had to resend to the log that begins at `first`. */
+  hasResent(first: Offset): boolean {
+    return this.#logStart === first && !this.hasHints && this.#unacked.all.every(({ state }) => state.kind === 'accepted')
+  }
+
+  async append(bytes: Uint8Array, { publisher, sequence }: RecordId): ReturnType<RecordLog['append']> {
+    const { log, status, spool, spoolSplit, clock } = this.#deps
+    const shard = this.#shard
+    if (spoolSplit.isPending(shard) && !(await spoolSplit.whenCopied(shard)))
+      return { kind: 'full', why: 'spooled records wait for free space on this disk, because their shard has split' }
+    // Sequence numbers are doubled, which leaves the odd numbers for spooled copies (see below).
+    const record = { publisher, sequence: sequence * 2, bytes }
+    const startMs = clock.monotonicMs()
+    for (let waitMs = firstRetryMs; !spool.holds(shard); waitMs *= 2) {
+      const generation = this.#generation
+      const outcome = await this.send(record)
+      // The log was replaced meanwhile, and the record may have gone to the lost log.
+      if (generation !== this.#generation) continue
+      if (outcome.kind === 'ok') {
+        // The log ended at this offset no earlier than the first attempt began. A retry may only have learned that attempt's offset.
+        status.confirmed.confirm(shard, outcome.offset, startMs)
+        this.#unacked.add({ record, offset: outcome.offset, sentMs: clock.monotonicMs() })
+        this.#watchUnacked()
+      }
+      if (outcome.kind === 'ok' || outcome.kind === 'tooBig') return outcome
+      if (clock.monotonicMs() + waitMs - startMs > spoolAfterMs) break
+      await clock.sleep(waitMs)
+    }
+    // A record that NATS can never take would block all later records in the spool.
+    if (bytes.length > log.recordBytesMax) return { kind: 'tooBig', bytesMax: log.recordBytesMax }
+    void this.spoolUnacked()
+    // An attempt above may still reach the log, but so late that shards reject its samples as out of order. Shards accept late samples from
+    // a spool, so the spooled copy gets its own sequence number and is not dropped as a duplicate. Applying a sample twice is harmless.
+    // Applying a deletion twice is not, so records with deletions keep their number.
+    const spooled = await this.#spool(isRepeatable(bytes) ? { publisher, sequence: record.sequence + 1, bytes } : record, null)
+    return spooled.kind === 'ok' ? { kind: 'spooled' } : spooled
+  }
+
+  /** Handles an ack: a replica has applied this node's records up to `offset`. */
+  ack(offset: Offset): void {
+    assert(!this.#deps.spoolSplit.isCopyingFrom(this.#shard), 'an ack would discard records that a new shard still needs')
+    this.#unacked.ack(offset)
+    this.#deps.spool.applied(this.#shard, offset)
+  }
+
+  /** Sets the start of the shard's current log. If the start changes, a new log has replaced a lost log. */
+  setLogStart(first: Offset): void {
+    const before = this.#logStart
+    if (before === first) return
+    this.#logStart = first
+    this.#deps.log.expect(this.#shard, first)
+    if (before === null) return
+    this.#deps.spool.unapply(this.#shard)
+    void this.resend(this.#recent.takeKept()).then(() => this.#deps.announcer()?.replaced(this.#shard, first))
+  }
+
+  /** Spools the given recent records and all unacked records. The spool then resends them. */
+  resend(recent: readonly SentRecord[] = []): Promise<void> {
+    this.#generation++
+    this.announceAgain()
+    this.#written = 0
+    this.#deps.spool.again(this.#shard)
+    this.#unacked.lose(recent)
+    this.#recent.addDue(this.#unacked.all.map(({ record }) => record))
+    return this.spoolUnacked()
+  }
+
+  /** Makes the next append announce this node's open series again, for a replica that does not know them. */
+  announceAgain(): void {
+    this.#announcedPublisher = null
+  }
+
+  /** Whether NATS has accepted all records. Tries to send the lost records that did not fit into the spool. */
+  async isFlushed(): Promise<boolean> {
+    if (this.#isSpooling) return false
+    for (let lost = this.#unacked.nextLost; lost !== undefined; lost = this.#unacked.nextLost)
+      if ((await this.send(lost)).kind !== 'ok') return false
+    return true
+  }
+
+  /** Spools the records that NATS has accepted but may lose. They must precede later spooled records, which may use their series. */
+  async spoolUnacked(): Promise<void> {
+    const records = this.#unacked.beginSpooling()
+    const offsets = records.map(({ state }) => (state.kind === 'lost' ? null : state.offset))
+    if (records.length === 0) return
+    const outcomes = await Promise.all(records.map(({ record }, i) => this.#spool(record, offsets[i]!)))
+    this.#unacked.endSpooling(records, new Set(records.filter((_, i) => outcomes[i]!.kind === 'ok')))
+    // A query waits until its replica has applied this node's writes. Spooled records reach the query as hinted records instead.
+    if (this.#written === offsets.at(-1)) this.#written = this.ackedTo
+    this.#watchUnacked()
+  }
+
+  /** Spools the unacked records, and returns all records that await an ack, in order, after the announcements that they depend on. */
+  async unapplied(): Promise<HintedRecord[]> {
+    await this.spoolUnacked()
+    const records: HintedRecord[] = []
+    for await (const record of this.#deps.spool.unapplied(this.#shard, 0)) records.push(record)
+    for (const { record } of this.#unacked.all) records.push(record)
+    return records.flatMap((record, i) =>
+      record.publisher === records[i - 1]?.publisher ? [record] : [...this.#announcementsFor(record), record],
+    )
+  }
+
+  /**
+   * Gives a new shard this shard's spooled, unacked and recent records, except for those that the appender resends itself.
+   * @param beforeSequence the first sequence that the appender resends.
+   * @returns null if there is nothing to copy. Otherwise this shard's acks must wait for the promise, because they trim its spool.
+   */
+  passOn(child: ShardWriter, beforeSequence: number): Promise<void> | null {
+    const { spool, spoolSplit } = this.#deps
+    child.#recent = this.#recent.clone()
+    const unacked = this.#unacked.all.map(({ record }) => record).filter(({ sequence }) => sequence < beforeSequence * 2)
+    if (unacked.length === 0 && spool.isSettled(this.#shard) && !spoolSplit.isPending(this.#shard)) return null
+    return spoolSplit.copy(this.#shard, child.#shard, unacked)
+  }
+
+  /** Sends a record to NATS once, without retrying or spooling. Earlier records that NATS has lost are sent first. */
+  async send(record: HintedRecord): Promise<AppendOutcome> {
+    const generation = this.#generation
+    for (;;) {
+      const next = this.#recent.dueBefore(record) ?? record
+      const outcome = await this.#sendOne(next)
+      if (outcome.kind === 'ok' && generation === this.#generation) {
+        const nowMs = this.#deps.clock.monotonicMs()
+        const sent = { record: next, offset: outcome.offset, sentMs: nowMs }
+        this.#recent.accepted(next)
+        this.#unacked.resent(sent)
+        // The spool may have this record after later records. If the new log is lost too, the record must be due again.
+        if (next !== record) this.#recent.add(sent, nowMs)
+      }
+      if (next === record) return outcome
+      if (outcome.kind === 'tooBig') return { kind: 'unavailable', why: whyTooBig(next.bytes, outcome.bytesMax) }
+      if (outcome.kind !== 'ok') return outcome
+      if (generation !== this.#generation) return justReplaced
+    }
+  }
+
+  async #sendOne(record: HintedRecord): Promise<AppendOutcome> {
+    const { log, status, clock, announcer, alias } = this.#deps
+    const startMs = clock.monotonicMs()
+    const isOwn = record.publisher === announcer()?.publisher
+    const publisher = isOwn ? (alias() ?? record.publisher) : record.publisher
+    if (!isOwn) {
+      // The spool lacks the records that went straight to NATS. They may have announced series, and have been lost with the log.
+      const sequence = Math.floor(record.sequence / 2)
+      if (sequence > this.#earlierSequence + 1) this.announceAgain()
+      this.#earlierSequence = sequence
+    }
+    const failed = this.#announcedPublisher === record.publisher ? null : await this.#announce(record, publisher)
+    const outcome = failed ?? (await log.append(this.#shard, record.bytes, { publisher, sequence: record.sequence }))
+    status.noteAppend(outcome, startMs)
+    if (outcome.kind === 'ok') this.#written = outcome.offset
+    return outcome
+  }
+
+  /** Announces the series that were open before a record. Returns the failed outcome, or null to proceed. */
+  async #announce(id: RecordId, publisher: number): Promise<AppendOutcome | null> {
+    const generation = this.#generation
+    for (const { sequence, bytes } of this.#announcementsFor(id)) {
+      const outcome = await this.#deps.log.append(this.#shard, bytes, { publisher, sequence })
+      if (outcome.kind !== 'ok') return outcome
+    }
+    // The record must not follow announcements that may have gone to a lost log.
+    if (generation !== this.#generation) return justReplaced
+    this.#announcedPublisher = id.publisher
+    return null
+  }
+
+  #announcementsFor({ publisher, sequence }: RecordId): HintedRecord[] {
+    const { log, series, clock, announcer } = this.#deps
+    const own = publisher === announcer()?.publisher ? announcer() : null
+    const open = own?.openSeries(this.#shard) ?? series.earlier(this.#shard, publisher)
+    // Announcements carry the series limits. Those of an earlier run have none, because the series that the run exempted are not known.
+    const records = open?.recordsBefore(Math.floor(sequence / 2), log.recordBytesMax / 2, clock.nowMs(), own?.limitsOf(this.#shard)) ?? []
+    // A shard drops a record unless its sequence is above the publisher's last sequence. So the announcements get fractions just below the
+    // record's sequence: they are applied if the record is new to the replica, and dropped with the record otherwise.
+    return records.map((bytes, i) => ({ publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1), bytes }))
+  }
+
+  /** Spools a record, together with the announcements that it depends on. @param offset null if the current log lacks the record. */
+  async #spool(record: HintedRecord, offset: Offset | null): Promise<AppendOutcome> {
+    const { spool, series } = this.#deps
+    const [shard, announcer] = [this.#shard, this.#deps.announcer()]
+    assert(announcer !== null, 'a record is spooled without the appender that knows its series')
+    const isSpoolEmpty = spool.isTrimmed(shard) && !spool.holds(shard)
+    const saving = series.save(shard, announcer.publisher, announcer.openSeries(shard), isSpoolEmpty)
+    return (await Promise.all([spool.keep(shard, record.bytes, record, offset), saving]))[0]
+  }
+
+  /** While records are unacked, checks regularly whether the oldest has waited too long. */
+  #watchUnacked(): void {
+    const { clock } = this.#deps
+    if (this.#isWatching || this.#unacked.all.length === 0) return
+    this.#isWatching = true
+    clock.after(unackedMs / 2, () => {
+      this.#isWatching = false
+      if (this.#unacked.all.some(({ sentMs }) => sentMs < clock.monotonicMs() - unackedMs)) void this.spoolUnacked()
+      this.#watchUnacked()
+    })
+  }
+}

@@ -1,0 +1,104 @@
+// The records of one shard that NATS has accepted from this node, and that exist only in memory until a replica acks them.
+//
+//   accepted ──the log is lost──▶ lost ──NATS accepts the record again──▶ resent ──the log is lost──▶ lost
+//
+// A record leaves the list by an ack, unless it is lost, or when it has been written to the spool. During that write it keeps its place,
+// because the write may fail.
+//
+// Invariant: the records are in the order of their sequences. A replica drops a record that arrives after a later one.
+// Invariant: a record that an ack covers stays only while it is being spooled.
+import { assert } from '../../base/assert.ts'
+import type { Offset } from '../../model/ids.ts'
+import type { HintedRecord } from '../../storage/shared/operations.ts'
+import type { SentRecord } from './recent-records.ts'
+
+export type UnackedRecord = {
+  readonly record: HintedRecord
+  state: Readonly<{ kind: 'accepted' | 'resent'; offset: Offset } | { kind: 'lost' }>
+  /** When NATS last accepted the record, on the monotonic clock. */
+  sentMs: number
+  isSpooling: boolean
+}
+
+export class UnackedRecords {
+  #records: UnackedRecord[] = []
+  #ackedTo: Offset = 0
+  readonly #onAcked: (record: SentRecord) => void
+
+  /** @param onAcked gets each record that an ack removes. */
+  constructor(onAcked: (record: SentRecord) => void) {
+    this.#onAcked = onAcked
+  }
+
+  /** The highest offset that a replica has acked; 0 if none. */
+  get ackedTo(): Offset {
+    return this.#ackedTo
+  }
+
+  get all(): readonly Readonly<UnackedRecord>[] {
+    return this.#records
+  }
+
+  /** The oldest record that must be resent. */
+  get nextLost(): HintedRecord | undefined {
+    return this.#records.find(({ state }) => state.kind === 'lost')?.record
+  }
+
+  /** Adds a record that NATS has accepted. Its ack may have come before the response of NATS. */
+  add({ record, offset, sentMs }: SentRecord): void {
+    const at = this.#records.findLastIndex((unacked) => unacked.record.sequence <= record.sequence) + 1
+    this.#records.splice(at, 0, { record, state: { kind: 'accepted', offset }, sentMs, isSpooling: false })
+    this.#removeAcked()
+  }
+
+  ack(offset: Offset): void {
+    this.#ackedTo = Math.max(this.#ackedTo, offset)
+    this.#removeAcked()
+  }
+
+  /** Marks all records as lost. @param acked records that were acked, and that the replicas may have lost too. */
+  lose(acked: readonly SentRecord[]): void {
+    for (const unacked of this.#records) unacked.state = { kind: 'lost' }
+    const returned = acked.map(({ record, sentMs }): UnackedRecord => ({ record, state: { kind: 'lost' }, sentMs, isSpooling: false }))
+    // A resent record is in both lists
+    const bySequence = new Map([...returned, ...this.#records].map((unacked) => [unacked.record.sequence, unacked]))
+    this.#records = [...bySequence.values()].sort((a, b) => a.record.sequence - b.record.sequence)
+  }
+
+  /** Notes that NATS has accepted a record, which may be the oldest lost record. */
+  resent({ record: { publisher, sequence }, offset, sentMs }: SentRecord): void {
+    const lost = this.#records.find(({ state }) => state.kind === 'lost')
+    if (lost?.record.publisher !== publisher || lost.record.sequence !== sequence) return
+    lost.state = { kind: 'resent', offset }
+    lost.sentMs = sentMs
+    this.#removeAcked()
+  }
+
+  /** Returns the records that are not being spooled yet, and marks them. Each must be passed to `endSpooling`. */
+  beginSpooling(): UnackedRecord[] {
+    const records = this.#records.filter(({ isSpooling }) => !isSpooling)
+    for (const unacked of records) unacked.isSpooling = true
+    return records
+  }
+
+  /** Removes the records that the spool has taken. The others stay in memory. */
+  endSpooling(records: readonly UnackedRecord[], spooled: ReadonlySet<UnackedRecord>): void {
+    for (const unacked of records) {
+      assert(unacked.isSpooling, 'a record has been spooled twice')
+      unacked.isSpooling = false
+    }
+    this.#records = this.#records.filter((unacked) => !spooled.has(unacked))
+    this.#removeAcked()
+  }
+
+  #removeAcked(): void {
+    let kept = 0
+    for (const unacked of this.#records) {
+      const { record, state, sentMs, isSpooling } = unacked
+      assert(kept === 0 || this.#records[kept - 1]!.record.sequence <= record.sequence, 'unacked records are out of order')
+      if (state.kind === 'lost' || isSpooling || state.offset > this.#ackedTo) this.#records[kept++] = unacked
+      else this.#onAcked({ record, offset: state.offset, sentMs })
+    }
+    this.#records.length = kept
+  }
+}
