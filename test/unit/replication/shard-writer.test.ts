@@ -24,7 +24,8 @@ describe('an append', () => {
     [950, 'ok'],
     [951, 'spooled'],
   ])('whose first attempt fails after %i ms is %s', async (delayMs, kind) => {
-    const { nats, write } = await numberedWriter()
+    const { clock, nats, write } = await numberedWriter()
+    await clock.advance(60_000)
     Object.assign(nats, { delayMs, outcomes: [unavailable] })
     expect(await write()).toBe(kind)
   })
@@ -179,6 +180,37 @@ describe('a new log', () => {
     expect(await spooledIn(node)).toEqual([])
   })
 
+  it('gets a record again that the spool has after a later record, if the first new log is lost too', async () => {
+    const { clock, nats, write, ack, loseLog, applied } = await numberedWriter()
+    await write()
+    ack()
+    nats.isDown = true
+    await write()
+    nats.isDown = false
+    for (let loss = 0; loss < 2; loss++) {
+      loseLog()
+      await clock.advance(1_000)
+      expect(applied()).toEqual([1, 2])
+    }
+  })
+
+  it('gets a record that the disk refused before a later record that the disk took', async () => {
+    const { clock, nats, faults, writer, write, loseLog, applied } = await numberedWriter()
+    await write()
+    Object.assign(faults, { isFull: true, spoolMs: 100 })
+    void writer.spoolUnacked()
+    await write()
+    faults.isFull = false
+    void writer.spoolUnacked()
+    await clock.advance(100)
+    nats.isDown = true
+    loseLog()
+    await clock.advance(200)
+    nats.isDown = false
+    await clock.advance(1_000)
+    expect(applied()).toEqual([1, 2])
+  })
+
   it('is not assumed when the table names the same log again', async () => {
     const { clock, nats, writer, write, announcer } = await numberedWriter()
     await write()
@@ -300,7 +332,8 @@ describe('after a restart', () => {
   async function restarted(writeBefore) {
     const before = await numberedWriter()
     await writeBefore(before)
-    await before.hiveLog.close()
+    before.faults.spoolMs = 100
+    await Promise.all([before.hiveLog.close(), before.clock.advance(100)])
     before.disk.crash()
     const after = await numberedWriter({ disk: before.disk, publisher: 2 })
     await after.clock.advance(100)
@@ -336,6 +369,15 @@ describe('after a restart', () => {
     })
     expect(after.applied()).toEqual([1, 'series', 3])
   })
+})
+
+it('a writer hands over its unacked records when they are on its disk', async () => {
+  const node = await numberedWriter()
+  node.faults.spoolMs = 100
+  await node.write()
+  const onDisk = node.writer.unapplied().then(({ length }) => [length, node.spoolLog.end(0)])
+  await node.clock.advance(100)
+  expect(await onDisk).toEqual([1, 1])
 })
 
 it('a writer without disk space hands over its unacked records too', async () => {
