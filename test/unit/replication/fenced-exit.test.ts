@@ -40,7 +40,7 @@ function running(fence = null) {
   const hiveLog = {
     resendAs: (other) => clock.sleep(40).then(() => (world.publisher = other)),
     isFlushed: async () => isPast(world.natsBackMs) && world.saved.push(...world.unacked.splice(0)) >= 0,
-    unapplied: async (shard) => (shard === 1 ? [...world.unacked] : []),
+    writer: (shard) => ({ unapplied: async () => (shard === 1 ? [...world.unacked] : []) }),
   }
   const workers = {
     holds: (shard) => shard === 0,

@@ -118,7 +118,13 @@ it('sends what an earlier run has spooled to the in-sync and partial replicas of
 })
 
 it('ends a request after the record that exceeds 4 MiB', async () => {
-  const { clock, world } = spooler([{ ready: [2] }, { ready: [2] }], [[4 << 20, 1, 4 << 20], [1, 4 << 20, 1, (4 << 20) - 1, 1]]) // prettier-ignore
+  const { clock, world } = spooler(
+    [{ ready: [2] }, { ready: [2] }],
+    [
+      [4 << 20, 1, 4 << 20],
+      [1, 4 << 20, 1, (4 << 20) - 1, 1],
+    ],
+  )
   await clock.advance(500)
   expect(world.requests).toEqual(['0 2: 0.1 0.2', '10 2: 0.3 1.1', '20 2: 1.2 1.3', '30 2: 1.4 1.5'])
 })

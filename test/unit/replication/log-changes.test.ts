@@ -173,11 +173,14 @@ it.each([
   ['is replaced if it is shorter', continued(51), { 3: { position: started } }, empty, { position: null, events: ['renew'] }],
   ['is replaced if it is longer', continued(49), { 3: { position: started } }, empty, { position: null, events: ['renew'] }],
   ['waits for the base to switch', continued(51), { 3: { position: at(51) } }, empty, { position: 'undecided' }],
-  ['waits if the stream is that of the former log', continued(50), { 3: { position: at(50) } }, { first: 1, end: second - 2 }, { events: [] }],
+  ['waits if the stream is the former one', continued(50), { 3: { position: at(50) } }, { first: 1, end: second - 2 }, { events: [] }],
   ['creates the stream if no replica has read from it', continued(50, [3, 2]), { 3: { position: started } }, lost, { position: started }],
-  ['becomes the base if that is down', continued(53), {}, empty, { position: started, log: { first: second, base: 50, gone: { records: 3 } } }],
+  ['becomes the base if that is down', continued(53), {}, empty, { atMs: 61_030, log: { first: second, base: 50, gone: { records: 3 } } }],
   ['starts another log if the stream is lost too', continued(53), {}, lost, { log: { first: third, base: 50, gone: undefined } }],
-  ['is replaced although another one has yet to switch', continued(51, [3, 4]), { 3: { position: at(51) }, 4: { position: started } }, empty, { events: ['renew'] }],
+  [
+    'is replaced although another one has yet to switch', continued(51, [3, 4]),
+    { 3: { position: at(51) }, 4: { position: started } }, empty, { events: ['renew'] },
+  ],
   [
     'starts another log if a replica has read from a lost stream', continued(50, [3, 2]), { 3: { position: at(second, second) } }, lost,
     { position: at(third - 1, third), atMs: 30_030, log: { first: third, base: 50, gone: undefined } },

@@ -5,7 +5,17 @@ import { afterPromises } from '../../../src/ports/node/turn.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { pairElections } from '../../../src/replication/writing/pair-elections.ts'
 
-const claimOf = (target) => ({ tenant: '', site: 1, target, replica: `server ${target}`, times: [1_000], sampleMs: 1_000, probe: null, isOverdue: false, known: null }) // prettier-ignore
+const claimOf = (target) => ({
+  tenant: '',
+  site: 1,
+  target,
+  replica: `server ${target}`,
+  times: [1_000],
+  sampleMs: 1_000,
+  probe: null,
+  isOverdue: false,
+  known: null,
+})
 const winners = (timelines) => timelines.map(({ terms }) => terms[0].replica)
 
 /** Node 3 of four gets claims. `requests` has the nodes to which it sends them, with their numbers. */

@@ -174,7 +174,7 @@ it('removes a file when snapshots cover its records of all shards, unless it is 
   await write(0, 4)
   await write(0, 5)
   const after = (shard, offset) => (received.saved(shard, offset), files())
-  expect([after(2, 9), after(0, 3), after(1, 1), after(0, 4), after(0, 5)]).toEqual([[1, 3, 4], [1, 3, 4], [3, 4], [4], [4]]) // prettier-ignore
+  expect([after(2, 9), after(0, 3), after(1, 1), after(0, 4), after(0, 5)]).toEqual([[1, 3, 4], [1, 3, 4], [3, 4], [4], [4]])
   await write(0, 6)
   await write(0, 7)
   received.forget(0)
@@ -222,4 +222,10 @@ it('stores no more records while over 64 MiB are waiting for the disk', async ()
   disk.open = () => ({ writeSynced: async ([part]) => (writtenBytes += part.length), close: () => {} })
   await received.close()
   expect(writtenBytes).toBe(8 + 8 + 32 + (64 << 20))
+})
+
+it('does not fill a gap with the record of another shard', async () => {
+  const { write, durable } = node()
+  await Promise.all([write(0, 1), write(1, 2), write(0, 3)])
+  expect(await durable()).toEqual([1])
 })

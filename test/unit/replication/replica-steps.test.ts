@@ -69,7 +69,11 @@ function node(row, replica = undefined, given = {}) {
     if (!world.responsive.includes(to) || offsets[0] > (world.othersEnd ?? Infinity)) throw new Error('not in sync')
   }
   const fetcher = { progress: new Map(), make, clear: () => (world.isCleared = true) }
-  const hiveLog = { refresh: async () => ({ end: world.end }), forget: () => (world.isForgotten = true), hasResent: () => world.hasResent }
+  const hiveLog = {
+    status: { refresh: async () => ({ end: world.end }) },
+    forget: () => (world.isForgotten = true),
+    writer: () => ({ hasResent: () => world.hasResent }),
+  }
   const handOver = async (_, offset, isWanted) =>
     step(`hand over after ${offset}`, () => ((world.wasWanted = isWanted()), { samples: 1, fromMs: 1_000, toMs: 2_000 }))
   const log = { end: () => world.end, refresh: () => step('refresh') }
@@ -125,17 +129,17 @@ it.each([
   ['needs no room for a replica that it has', learner, current, { admits: false, fits: false }, ['promote']],
   ['keeps a replica that does not fit if no other one responds', learner, undefined, { fits: false, responsive: [] }, copying],
   ['does not promote a replica of a replaced log', learner, undefined, { opened: { log: second } }, copying.slice(0, -1)],
-  ['keeps a partial replica while the in-sync ones are down', { ready: [1], partial: [2] }, current, { alive: [2] }, []],
+  ['does not yield to a replica that is down', { ready: [1], partial: [2] }, current, { alive: [2] }, []],
   ['keeps an unassigned replica with records that the log lacks', { ready: [1] }, current, { end: 49 }, []],
-  ['keeps a partial replica while the in-sync ones are behind the log', { ready: [1], partial: [2] }, current, { end: 60, othersEnd: 59 }, []],
-  ['keeps a partial replica while the in-sync ones are behind it', { ready: [1], partial: [2] }, current, { end: 0, othersEnd: 49 }, []],
+  ['does not yield to a replica that is behind the log', { ready: [1], partial: [2] }, current, { end: 60, othersEnd: 59 }, []],
+  ['does not yield to a replica that is behind its own', { ready: [1], partial: [2] }, current, { end: 0, othersEnd: 49 }, []],
   ['yields to any in-sync replica', { ready: [1, 3], partial: [2] }, current, { responsive: [3] }, ['yield', 'drop all']],
   ['does not replace a replica that is still opening', { ready: [1, 2] }, { isOpening: true }, outdated, ['demote']],
   ['keeps the only in-sync replica although it has diverged', diverged([2], [2]), inSecond, { hasResent: true }, []],
   ['lets a higher node replace its diverged replica first', diverged([2, 3], [2, 3]), inSecond, {}, []],
   ['leaves a diverged replica alone until it follows the log', diverged([1, 2], [2]), current, { hasResent: true }, []],
   ['does nothing while its replica splits', { ready: [1] }, { ...current, isSplitting: true }, outdated, []],
-  ['does nothing until the table has the child', { ready: [1] }, undefined, { ...outdated, held: [{ ...current, modulus: 2 }, current] }, []],
+  ['waits until the table has the child', { ready: [1] }, undefined, { ...outdated, held: [{ ...current, modulus: 2 }, current] }, []],
   ['does not copy the child that a split will create', learner, undefined, { awaitsSplit: true }, []],
 ])('%s', async (_, row, replica, given, expected) => {
   expect(await node(row, replica, given).after()).toEqual(expected)
@@ -255,7 +259,7 @@ it.each([
   ['is in use', {}, current, splitting, { isSplitting: false, parent: 'waiting' }],
   ['has split', {}, { ...current, modulus: 2 }, splitting, { isSplitting: true, parent: 'split' }],
   ['has split in a table without splits', {}, { ...current, modulus: 2 }, {}, { isSplitting: false, parent: 'split' }],
-  ['has split, and is outdated', {}, { ...current, modulus: 2 }, { ...splitting, ...outdated }, { isSplitting: false, parent: 'outdated' }],
+  ['is split and outdated', {}, { ...current, modulus: 2 }, { ...splitting, ...outdated }, { isSplitting: false, parent: 'outdated' }],
   ['has split in a lost log', lostLog, { ...current, modulus: 2 }, splitting, { isSplitting: false, parent: 'waiting' }],
   ['has yet to switch to its first log', childLog, current, splitting, { isSplitting: true, isSwitching: true }],
   ['would switch, but is outdated', childLog, current, outdated, { isSwitching: false }],

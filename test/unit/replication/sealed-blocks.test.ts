@@ -37,7 +37,11 @@ it.each(['meta.json', 'index'])('keeps recovered blocks, and a block with a dama
 const shard = { shard: 0, shards: 1, generation: 1 }
 const blockAt = (disk, directory, minTime, meta = {}) => writeBlock(disk, directory, rowAt(minTime), { minTime, ...meta }).ulid
 /** The start of each block in /data, and its shard. */
-const blocksOf = (disk) => blockNames(disk, '/data').map((name) => readMeta(disk, `/data/${name}`)).map((meta) => `${meta.minTime} ${meta.shard}`).sort() // prettier-ignore
+const blocksOf = (disk) =>
+  blockNames(disk, '/data')
+    .map((name) => readMeta(disk, `/data/${name}`))
+    .map((meta) => `${meta.minTime} ${meta.shard}`)
+    .sort()
 
 /** A data directory with foreign blocks at the times 1 and 2, a shard's block at 3, and a block from an earlier join at 4. */
 function dataDirectory(labels = []) {
