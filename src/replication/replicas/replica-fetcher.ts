@@ -98,8 +98,8 @@ export class ReplicaFetcher {
       const deletionsIn = (path: string): number => loadManifest(disk, path).deletedUntil
       const hasAllDeletions = deletionsIn(shardDirectory(dataDirectory, shard)) === deletionsIn(`${directory}/shard`)
       await clear()
-      if (manifest !== null) this.#rescue(shard, directory, manifest, reusesBlocks && hasAllDeletions)
-      this.#place(shard, directory)
+      const kept = manifest === null ? [] : this.#rescue(shard, directory, manifest, reusesBlocks && hasAllDeletions)
+      this.#place(shard, directory, kept)
       return { release, until }
     } catch (thrown) {
       await release()
@@ -120,9 +120,11 @@ export class ReplicaFetcher {
   /**
    * Keeps the blocks of the old replica for whose times the new one has a loss, because they may be the only intact copy. They join the new
    * replica if `isUsable`, and are otherwise set aside.
+   * @returns the blocks that join it. They stay in the data directory, because a later attempt would remove them from the staging one.
    */
-  #rescue(shard: ShardId, directory: string, { losses }: Manifest, isUsable: boolean): void {
+  #rescue(shard: ShardId, directory: string, { losses }: Manifest, isUsable: boolean): string[] {
     const { disk, dataDirectory } = this.#deps
+    const kept: string[] = []
     for (const name of losses.length === 0 ? [] : blockNames(disk, dataDirectory)) {
       const path = `${dataDirectory}/${name}`
       if (!isBlockOf(disk, path, shard, this.#deps.hive) || isDamaged(disk, path)) continue
@@ -132,8 +134,10 @@ export class ReplicaFetcher {
       // The source's block of this name is intact.
       if (isUsable && disk.exists(target) && !losses.some(({ block }) => block === name)) continue
       disk.remove(target)
-      disk.rename(path, target)
+      if (isUsable) kept.push(name)
+      else disk.rename(path, target)
     }
+    return kept
   }
 
   /**
@@ -208,14 +212,14 @@ export class ReplicaFetcher {
     if (this.#paidMs - now > 10) await clock.sleep(this.#paidMs - now)
   }
 
-  /** Removes the files that an earlier replica of a shard may have left, including its blocks. */
-  clear(shard: ShardId): void {
-    removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard, this.#deps.hive)
+  /** Removes the files that an earlier replica of a shard may have left, including its blocks, except those in `kept`. */
+  clear(shard: ShardId, kept: readonly string[] = []): void {
+    removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard, this.#deps.hive, kept)
   }
 
-  #place(shard: ShardId, directory: string): void {
+  #place(shard: ShardId, directory: string, kept: readonly string[]): void {
     const { disk, dataDirectory } = this.#deps
-    this.clear(shard)
+    this.clear(shard, kept)
     this.placeBlocks(directory)
     const own = shardDirectory(dataDirectory, shard)
     makeDurableDirectory(disk, `${dataDirectory}/promhive/shards`)

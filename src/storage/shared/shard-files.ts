@@ -221,11 +221,17 @@ export function removeShardFiles(disk: Disk, dataDirectory: string, shard: numbe
   disk.syncDirectory(`${dataDirectory}/promhive/shards`)
 }
 
-/** Removes all files that an earlier replica of a shard may have left, including its blocks. */
-export function removeReplicaFiles(disk: Disk, dataDirectory: string, shard: number, hive: string | undefined): void {
+/** Removes all files that an earlier replica of a shard may have left, including its blocks, except those in `kept`. */
+export function removeReplicaFiles(
+  disk: Disk,
+  dataDirectory: string,
+  shard: number,
+  hive: string | undefined,
+  kept: readonly string[] = [],
+): void {
   disk.remove(shardDirectory(dataDirectory, shard))
   for (const name of blockNames(disk, dataDirectory))
-    if (isBlockOf(disk, `${dataDirectory}/${name}`, shard, hive)) deleteBlock(disk, dataDirectory, name)
+    if (!kept.includes(name) && isBlockOf(disk, `${dataDirectory}/${name}`, shard, hive)) deleteBlock(disk, dataDirectory, name)
 }
 
 /** Whether a block belongs to a shard; false if its metadata can't be read. */

@@ -207,3 +207,13 @@ it('closes the file of a download that fails', async () => {
   await make()
   expect(() => files[0].size()).toThrow('file is closed')
 })
+
+it('keeps the only intact copy of a block if it cannot place the new replica at the first attempt', async () => {
+  const { disk, block, make } = node({ losses: [loss] })
+  for (const ulid of [a, b]) block('/data', ulid)
+  block(source, b)
+  disk.failing = (_, path) => (path === `/data/${b}` ? 'I/O error' : null)
+  expect((await make()).error.message).toContain('I/O error')
+  disk.failing = null
+  expect(blockNames((await make()).durable, '/data')).toEqual([a, b])
+})
