@@ -53,7 +53,11 @@ function running(fence = null) {
   const exit = fencedExit({ ...parts, dataDirectory: '/data', origin: async () => null })
   const exited = exit.then((kind) => ({ kind, atMs: clock.monotonicMs(), saved: [...world.saved], isSealed: isSealed(disk, '/data') }))
   const change = (to) => ((membership.fence = to), handlers.forEach((handler) => handler()))
-  const end = async (kind) => (change({ kind, why: kind }), await clock.advance(5_000), Promise.race([exited, 'still running']))
+  const end = async (kind) => (
+    change({ kind, why: kind }),
+    await clock.advance(5_000),
+    Promise.race([exited, Promise.resolve('still running')])
+  )
   return { ...parts, world, handlers, change, end }
 }
 

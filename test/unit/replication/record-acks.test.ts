@@ -183,7 +183,7 @@ function leaderAndWriter(rows = [{ ready: [1, 2] }], log = answering) {
   writer.onAck((shard, offset, refusals, isPartial, modulus) =>
     acks.push({ shard, offset, refusals, isPartial, modulus, atMs: clock.monotonicMs() }),
   )
-  const apply = (offset, { shard = 0, refusals = null, publisher = 2 * publisherEpochs + 1, modulus = 1, written = undefined } = {}) =>
+  const apply = (offset, { shard = 0, refusals = null, publisher = 2 * publisherEpochs + 1, modulus = 1, written } = {}) =>
     leader.applied(shard, offset, refusals, publisher, modulus, written)
   const times = () => acks.map(({ offset, atMs }) => `${offset} at ${atMs}`)
   return { clock, membership, leader, writer, acks, messages, apply, times }

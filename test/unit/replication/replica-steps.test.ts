@@ -17,7 +17,7 @@ const defaults = { end: 50, until: 50, alive: [1, 2, 3], responsive: [1, 3], ful
  * Node 2, with `replica` of shard 0. `steps` lists what it begins to do; each step takes 10 ms, and the one at `failsAt` fails. `end` is
  * the end of the log, and `until` that of the source's replica.
  */
-function node(row, replica = undefined, given = {}) {
+function node(row, replica?, given = {}) {
   const [clock, logger] = [simulatedClock(1.7e12, afterPromises), recordingLogger()]
   const world = { ...defaults, ...given, held: structuredClone(given.held ?? [replica]) }
   const table = { rows: [{ learning: [], partial: [], ...row }], nodes: [1, 2, 3].map((number) => ({ number })), ...given.table }
