@@ -8,6 +8,7 @@ import { printDuration } from '../../src/model/duration.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { busyPollMs, heartbeatDueMs, unresponsiveMs } from './timers.ts'
+import type { ClockReading } from '../../protocols/bus/heartbeat.ts'
 
 /** A clock is judged by the least delayed of this many heartbeats, because a stalled NATS server may deliver many of them late. */
 const heartbeatsKept = 30
@@ -18,15 +19,6 @@ export const toleranceMs = 10_000
 const tieToleranceMs = 600_000
 /** How long a wrong clock stays in doubt when no node is left to compare it with. */
 const doubtMs = 24 * 3_600_000
-
-export type ClockReading = Readonly<{
-  number: NodeId
-  wallMs: number
-  /** For how long the sender's clock has neither jumped nor been in doubt. */
-  trustedMs: number
-  /** Set if the sender knows that its clock is wrong. */
-  isClockWrong?: true
-}>
 
 /** A lead is a wall time minus this node's monotonic time. */
 type Heard = Readonly<{ reading: ClockReading; atMs: number; leadsMs: readonly number[]; leadMs: number }>

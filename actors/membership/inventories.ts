@@ -4,17 +4,13 @@ import type { NodeId } from '../../src/model/ids.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Bus } from '../../cluster/ports.ts'
+import { subjects, type InventoryListing } from '../../protocols/bus/subjects.ts'
+import { sendRequest, serve } from '../../cluster/messaging.ts'
 import type { Inventory, WorkItem } from '../../cluster/placement/work-owner.ts'
 import { inventoryOfOlder } from './older-nodes.ts'
 import { viewDeadlineMs } from './timers.ts'
 
-/**
- * Pairs of name hash and key hash, and their checksum. A request has the checksum that the requester knows; if equal, the response is null.
- */
-type Listing = Readonly<{ checksum: number; hashes: Uint32Array }>
 type Known = Readonly<{ checksum: number | null; inventory: Inventory }>
-
-const subjectOf = (node: NodeId): string => `hive.inventory.${node}`
 
 export class Inventories {
   readonly #own: NodeId
@@ -25,7 +21,7 @@ export class Inventories {
   readonly #polling = new Set<NodeId>()
   #nodes: readonly NodeId[] = []
   /** What other nodes are sent. This node goes by the same snapshot, so that all agree. */
-  #listing: Listing | null = null
+  #listing: InventoryListing | null = null
   readonly stop: () => void
 
   /** @param onChange called when another node's inventory has arrived. */
@@ -34,9 +30,9 @@ export class Inventories {
     this.#bus = bus
     this.#items = items
     this.#onChange = onChange
-    this.stop = bus.subscribe(subjectOf(own), ({ body }, reply) => {
+    this.stop = serve(bus, subjects.inventory(own), (knownChecksum) => {
       const listing = this.#listing ?? listingOf(items())
-      reply.send({ body: listing.checksum === body ? null : listing })
+      return listing.checksum === knownChecksum ? null : listing
     })
   }
 
@@ -72,17 +68,17 @@ export class Inventories {
 
   /** Null if nothing has changed. */
   async #request(node: NodeId): Promise<Known | null> {
-    const { body } = await this.#bus.request(subjectOf(node), { body: this.#known.get(node)?.checksum ?? null }, viewDeadlineMs)
-    return body === null ? null : knownOf(body as Listing)
+    const listing = await sendRequest(this.#bus, subjects.inventory(node), this.#known.get(node)?.checksum ?? null, viewDeadlineMs)
+    return listing === null ? null : knownOf(listing)
   }
 }
 
-function listingOf(items: readonly WorkItem[]): Listing {
+function listingOf(items: readonly WorkItem[]): InventoryListing {
   const hashes = Uint32Array.from(items.flatMap(({ nameHash, keyHash }) => [nameHash!, keyHash]))
   return { checksum: crc32c(new Uint8Array(hashes.buffer)), hashes }
 }
 
-function knownOf({ checksum, hashes }: Listing): Known {
+function knownOf({ checksum, hashes }: InventoryListing): Known {
   const names = new Map<number, number[]>()
   for (let i = 0; i < hashes.length; i += 2) {
     const keys = names.get(hashes[i]!)

@@ -10,6 +10,8 @@ import type { Bus, Table } from '../../cluster/ports.ts'
 import { workSlots as slotsDefault } from '../../cluster/placement/plan-work.ts'
 import { nodeOf, scopeOf, tableFormat, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { recordFormats } from '../../protocols/bus/older-members.ts'
+import { subjects } from '../../protocols/bus/subjects.ts'
+import { sendRequest } from '../../cluster/messaging.ts'
 import { readIdentity, writeIdentity, type Identity } from './identity.ts'
 import { LocalTable } from './local-table.ts'
 import { pollEveryMs, replyMs } from './timers.ts'
@@ -40,8 +42,6 @@ export type Joined = Readonly<{ number: NodeId; localTable: LocalTable; wasDrain
 export type ReachedBy = Required<Pick<ClusterNode, 'address' | 'certificate'>>
 export type MembershipDependencies = Readonly<{ table: Table; bus: Bus; clock: Clock; random: Random; disk: Disk; logger: Logger }>
 
-/** Every member responds on this subject, so that a new node does not found a second hive after NATS has lost the table. */
-export const hereSubject = 'hive.here'
 const joinDeadlineMs = 60_000
 const nodesMax = 64
 
@@ -189,7 +189,7 @@ export function checkRoom({ nodes }: ClusterTable, name: string, code: 'CONFIG_I
 /** Whether any member of the hive is connected to these NATS servers. If none is, NATS fails the request immediately. */
 async function isAnybodyHere({ bus }: MembershipDependencies): Promise<boolean> {
   try {
-    await bus.request(hereSubject, { body: null }, replyMs)
+    await sendRequest(bus, subjects.anyMember, null, replyMs)
     return true
   } catch (thrown) {
     // UNAVAILABLE means that nobody subscribes. Any other error means that a member subscribes but did not respond.

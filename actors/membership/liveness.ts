@@ -1,34 +1,11 @@
 // Tracks the heartbeats of all nodes, to tell which are alive and which shards they claim to lead. A node also receives its own heartbeats
 // through NATS. When these stop, it is partitioned and cannot know which others are down, so their states are frozen until it reconnects.
-import type { DiskReport } from '../../cluster/placement/disk-space.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { ClockCheck, type ClockReading } from './clock-check.ts'
+import { ClockCheck } from './clock-check.ts'
 import { partitionedMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
-import type { WorkCosts } from '../../cluster/placement/slot-costs.ts'
+import type { Heartbeat } from '../../protocols/bus/heartbeat.ts'
 
-/** The message that a node sends to the others once per second. */
-export type Heartbeat = ClockReading &
-  Readonly<{
-    /** Checksum of the configuration in use; '' if the node takes no work. */
-    checksum: string
-    /** Says that the node can place targets without regard to their options. Releases up to 0.3 omit it. */
-    placesByLabels?: true
-    /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
-    unseen?: readonly string[]
-    /** In some heartbeats: the costs of this node's work, by slot. */
-    costs?: WorkCosts
-    /** The shards that this node believes it leads. */
-    firsts: readonly ShardId[]
-    /** The epoch of the sender's incarnation. Missing while the process is starting. */
-    epoch?: number
-    /** Revision of this node's table. */
-    revision: number
-    /** Set during shutdown: the time since the node stopped scraping and evaluating rules. */
-    idleMs?: number
-    /** Missing while the process is starting. */
-    disk?: DiskReport
-  }>
 /** A node's latest heartbeat. `sinceMs` is the start of its current run of heartbeats without a gap. */
 type Heard = { readonly heartbeat: Heartbeat; readonly atMs: number; readonly sinceMs: number }
 

@@ -1,13 +1,13 @@
 // The interface through which the rest of a node sees the hive: the table, which nodes are alive, who leads each shard, and which work is
 // this node's. node-membership.ts implements it.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
-import { DiskSpace, type DiskReport } from '../../cluster/placement/disk-space.ts'
+import type { DiskReport, WorkCosts } from '../../protocols/bus/heartbeat.ts'
+import { DiskSpace } from '../../cluster/placement/disk-space.ts'
 import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { ClockCheck } from './clock-check.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
-import type { WorkCosts } from '../../cluster/placement/slot-costs.ts'
 
 /** Says which targets and rule groups this node is responsible for. */
 export interface WorkShare {

@@ -3,7 +3,6 @@
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
-import type { DiskReport } from '../../cluster/placement/disk-space.ts'
 import { withoutPartial } from '../../cluster/placement/plan-partial.ts'
 import { withWantedShards } from '../../cluster/placement/plan-splits.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
@@ -18,6 +17,9 @@ import {
   type TableRow,
 } from '../../protocols/bus/cluster-table.ts'
 import { recordFormats } from '../../protocols/bus/older-members.ts'
+import type { DiskReport, Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
+import { subjects } from '../../protocols/bus/subjects.ts'
+import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
@@ -25,7 +27,6 @@ import { scopedBus } from './scoped-bus.ts'
 import {
   checkRoom,
   headBytesOf,
-  hereSubject,
   join,
   randomHex,
   reachedBy,
@@ -35,7 +36,7 @@ import {
   type ReachedBy,
 } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
-import { Liveness, type Heartbeat } from './liveness.ts'
+import { Liveness } from './liveness.ts'
 import { leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { Planner } from './planner.ts'
@@ -46,7 +47,6 @@ import { busyPollMs, heartbeatEveryMs, lostMs, partitionedMs, unresponsiveMs } f
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
 
-const heartbeatSubject = 'hive.beat'
 const changeDeadlineMs = 30_000
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3_000
@@ -129,8 +129,8 @@ export class NodeMembership implements Membership {
       isNeeded: (node) => this.#isNeeded(node),
     })
     this.#endings = [
-      this.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(currentHeartbeat(body))),
-      deps.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
+      subscribe(this.bus, subjects.heartbeat, (sent) => this.#hear(currentHeartbeat(sent))),
+      serve(deps.bus, subjects.anyMember, () => null),
       localTable.onChange(() => this.#changed()),
       () => this.#assigner.stop(),
     ]
@@ -422,7 +422,7 @@ export class NodeMembership implements Membership {
   #sendHeartbeat(): void {
     if (this.fence !== null) return
     const disk = this.#diskReport()
-    const heartbeat: Heartbeat = {
+    const heartbeat: Heartbeat & SentHeartbeat = {
       ...this.clocks.read(),
       ...this.#assigner.report(),
       ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
@@ -431,7 +431,7 @@ export class NodeMembership implements Membership {
       firsts: this.#ledShards,
       revision: this.table.revision,
     }
-    this.bus.publish(heartbeatSubject, { body: heartbeat })
+    publish(this.bus, subjects.heartbeat, heartbeat)
   }
 
   #hear(heartbeat: Heartbeat): void {

@@ -3,17 +3,15 @@
 import { groupItem, targetItem, type Inventory, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../protocols/bus/control.ts'
+import type { Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
+import { requestPieces } from '../../cluster/messaging.ts'
 import type { NodeId } from '../../src/model/ids.ts'
-import type { Heartbeat, Liveness } from './liveness.ts'
+import type { Liveness } from './liveness.ts'
 import { viewDeadlineMs } from './timers.ts'
 import type { OwnWork } from './work-share.ts'
 
-/** Release 0.1 has its checksum in `configuration`, and knows no `checksum`. */
-type OlderFields = Readonly<{ configuration: string }>
-
 /** Adds the fields that an older release omits. `epoch` and `disk` stay missing, as for a process that is starting. */
-export function currentHeartbeat(body: unknown): Heartbeat {
-  const sent = body as Pick<Heartbeat, 'number' | 'wallMs'> & Partial<Heartbeat> & OlderFields
+export function currentHeartbeat(sent: SentHeartbeat): Heartbeat {
   const defaults = { checksum: sent.configuration, trustedMs: 0, firsts: [], revision: 0 }
   return { ...defaults, ...sent, ...(sent.checksum === undefined && { sharesByChecksum: true }) }
 }
@@ -33,7 +31,7 @@ export function sharesByChecksum(heartbeat: Heartbeat | undefined): boolean {
 }
 
 /** For this node's heartbeats: the checksum of an older node, if one takes work. */
-export function checksumForOlder(own: string, candidates: readonly NodeId[], liveness: Liveness): OlderFields {
+export function checksumForOlder(own: string, candidates: readonly NodeId[], liveness: Liveness): Pick<SentHeartbeat, 'configuration'> {
   const older = candidates.map((node) => liveness.latestOf(node)).find(sharesByChecksum)
   return { configuration: older === undefined || own === '' ? own : older.checksum }
 }
@@ -59,10 +57,10 @@ export async function inventoryOfOlder(
   before: Inventory | null,
 ): Promise<Readonly<{ checksum: null; inventory: Inventory }> | null> {
   const names = new Map<number, readonly number[]>()
-  const add = async <T>({ name }: Channel<null, readonly T[]>, itemOf: (one: T) => WorkItem): Promise<void> => {
-    for await (const { body } of bus.stream(statusSubject(node, name), { body: null }, viewDeadlineMs))
-      for (const one of body as readonly T[]) names.set(itemOf(one).nameHash!, [])
-  }
+  const add = <Q, T>(channel: Channel<Q | null, readonly T[]>, itemOf: (one: T) => WorkItem): Promise<void> =>
+    requestPieces(bus, statusSubject(node, channel), null, viewDeadlineMs, (piece) => {
+      for (const one of piece) names.set(itemOf(one).nameHash!, [])
+    })
   await add(channels.ruleGroups, groupItem)
   await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) => targetItem(scrapePool, { url: scrapeUrl, labels: [], key: '' }))
   const isUnchanged = before?.names.size === names.size && names.keys().every((hash) => before.names.has(hash))

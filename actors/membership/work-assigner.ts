@@ -6,8 +6,9 @@ import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import { withFullKey, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
+import type { Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
 import { Inventories } from './inventories.ts'
-import type { Heartbeat, Liveness } from './liveness.ts'
+import type { Liveness } from './liveness.ts'
 import type { KnownWork, Membership } from './membership.ts'
 import { heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
 import type { UnreachedNodes } from './unreached-nodes.ts'
@@ -108,7 +109,7 @@ export class WorkAssigner {
   }
 
   /** Makes the part of the next heartbeat that concerns work. */
-  report(): Pick<Heartbeat, 'checksum' | 'placesByLabels' | 'unseen' | 'costs'> {
+  report(): Pick<Heartbeat & SentHeartbeat, 'checksum' | 'placesByLabels' | 'configuration' | 'unseen' | 'costs'> {
     const { checksum, known } = this
     const unseen = known.failingJobs()
     const nowMs = this.#deps.clock.monotonicMs()

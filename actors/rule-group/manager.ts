@@ -27,6 +27,7 @@ import { groupPhaseMs, pathEndings, resourceFilePrefix, sharedFile } from '../..
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
 import type { RuleAddress } from '../../protocols/bus/rule-records.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
+import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 import { groupItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { Pauses } from '../runtime/pauses.ts'
@@ -35,7 +36,6 @@ import type { ActorHandle } from '../runtime/supervised.ts'
 import { ruleGroup } from './machine.ts'
 import { outgoing } from './outgoing-alert.ts'
 import { onIncomplete, onUnavailable, withRetries } from '../../src/rules/retries.ts'
-import type { ItemCost } from '../../cluster/placement/slot-costs.ts'
 
 export type RuleManagerDependencies = Readonly<{
   runtime: ActorRuntime

@@ -6,6 +6,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry } from '../../src/base/metrics.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { subjectOf, type Channel } from '../../protocols/bus/control.ts'
+import { notify, sendRequest, serve } from '../../cluster/messaging.ts'
 
 export type ControlDependencies = Readonly<{ bus: Bus; node: string; logger: Logger; metrics: MetricsRegistry }>
 
@@ -37,29 +38,30 @@ export class ControlPlane {
     const { bus, logger } = this.#deps
     const answered = this.#answered.labels(channel.name)
     const failed = this.#failed.labels(channel.name)
-    return bus.subscribe(subjectOf(this.node, channel), (message, reply) => {
+    return serve(bus, subjectOf(this.node, channel), async (request): Promise<A> => {
       answered.inc()
-      const fail = (thrown: unknown): void => {
+      const open = this.#open
+      if (open >= limits.mailboxMessagesMax) {
+        failed.inc()
+        throw new PromhiveError('UNAVAILABLE', `cannot answer ${channel.name}: ${open} requests are pending`, {
+          channel: channel.name,
+          open,
+        })
+      }
+      this.#open++
+      try {
+        return await handler(request)
+      } catch (thrown) {
         failed.inc()
         if (!(thrown instanceof PromhiveError))
           logger.error(
             { channel: channel.name, err: messageOf(thrown), stack: thrown instanceof Error ? thrown.stack : '' },
             'BUG: a question failed',
           )
-        if (reply.wanted) reply.fail(thrown)
+        throw thrown
+      } finally {
+        this.#open--
       }
-      if (this.#open >= limits.mailboxMessagesMax) {
-        const open = this.#open
-        fail(
-          new PromhiveError('UNAVAILABLE', `cannot answer ${channel.name}: ${open} requests are pending`, { channel: channel.name, open }),
-        )
-        return
-      }
-      this.#open++
-      const work = async (): Promise<A> => handler(message.body as Q)
-      work()
-        .then((body) => reply.wanted && reply.send({ body }), fail)
-        .finally(() => this.#open--)
     })
   }
 
@@ -67,12 +69,12 @@ export class ControlPlane {
    * Sends a request to a node, by default this one. Rejects with the handler's error, with UNAVAILABLE if no node is listening, or with
    * QUERY_TIMEOUT after the deadline.
    */
-  async request<Q, A>(channel: Channel<Q, A>, request: Q, deadlineMs = channel.deadlineMs, node = this.node): Promise<A> {
-    return (await this.#deps.bus.request(subjectOf(node, channel), { body: request }, deadlineMs)).body as A
+  request<Q, A>(channel: Channel<Q, A>, request: Q, deadlineMs = channel.deadlineMs, node = this.node): Promise<A> {
+    return sendRequest(this.#deps.bus, subjectOf(node, channel), request, deadlineMs)
   }
 
   /** Sends a message to a node without waiting for a response. */
   notify<Q>(channel: Channel<Q, null>, message: Q, node = this.node): void {
-    this.#deps.bus.publish(subjectOf(node, channel), { body: message })
+    notify(this.#deps.bus, subjectOf(node, channel), message)
   }
 }

@@ -23,6 +23,7 @@ import { jobSupplies, type FailureLog, type ScrapeSupplies } from '../../src/scr
 import type { TargetScrape } from '../../src/scrape/target-scrape.ts'
 import type { Pause, TargetAddress } from '../../protocols/bus/control.ts'
 import type { ActiveTarget, DroppedTarget, RelabelStep, TargetMetadata } from '../../protocols/bus/status.ts'
+import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from '../membership/membership.ts'
 import type { Pauses } from '../runtime/pauses.ts'
@@ -31,7 +32,6 @@ import type { ActorHandle } from '../runtime/supervised.ts'
 import { scrapePool } from './machine.ts'
 import { SlotSteps, SlotTimers } from '../target/slot-timers.ts'
 import { ScrapePool, type SlotSupplies } from './pool.ts'
-import type { ItemCost } from '../../cluster/placement/slot-costs.ts'
 
 export type ScrapeManagerSetup = Readonly<{
   runtime: ActorRuntime

@@ -20,7 +20,7 @@ import type { Slots } from '../target/cycle.ts'
 import { target as targetMachine } from '../target/machine.ts'
 import type { SlotSteps, SlotTimers } from '../target/slot-timers.ts'
 import { RelabelledGroup } from './relabelled-group.ts'
-import type { ItemCost } from '../../cluster/placement/slot-costs.ts'
+import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 
 type Member = {
   scrape: TargetScrape

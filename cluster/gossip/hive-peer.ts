@@ -27,7 +27,7 @@ export type GossipHive = Readonly<{
     isAlive(node: NodeId): boolean
     sinceHeartbeatMs(node: NodeId): number
   }>
-  request: (node: NodeId, request: GossipRequest, timeoutMs: number) => Promise<unknown>
+  request: (node: NodeId, request: GossipRequest, timeoutMs: number) => Promise<GossipResponse>
   /** Sets the handler for the requests of other nodes. */
   serve: (handler: (request: GossipRequest) => GossipResponse) => void
 }>
@@ -171,7 +171,7 @@ export class HivePeer {
   }
 
   async #request(node: NodeId, request: GossipRequest): Promise<GossipResponse> {
-    const response = (await this.#hive.request(node, request, requestTimeoutMs)) as GossipResponse
+    const response = await this.#hive.request(node, request, requestTimeoutMs)
     this.#leftInRevision = Math.max(this.#leftInRevision, response.leftInRevision ?? -Infinity)
     if (!this.#isClosed && this.#hasLeft !== this.#hadLeft) this.#followTable()
     return response

@@ -2,22 +2,8 @@
 // size makes the whole hive delete its oldest blocks, so a copy or a split that does not fit would cost history.
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
+import type { DiskReport } from '../../protocols/bus/heartbeat.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
-
-/** `splitBytes` estimates what a split adds: both halves of a block repeat parts of its index. */
-export type ReplicaSize = readonly [shard: ShardId, bytes: number, splitBytes: number]
-export type PendingSize = readonly [shard: ShardId, bytes: number]
-
-export type DiskReport = Readonly<{
-  /** The size above which retention deletes history; 0 if there is none. */
-  limitBytes: number
-  freeBytes: number
-  replicas: readonly ReplicaSize[]
-  /** The number of shards in the hive when the replicas were measured. */
-  shards: number
-  /** What the replicas have yet to import from foreign blocks. Release 0.4 does not send it. */
-  pending?: readonly PendingSize[]
-}>
 
 /** The part of a disk's space that replicas may take. Compactions and snapshots need the rest. */
 const usableShare = 0.9

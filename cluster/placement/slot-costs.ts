@@ -1,9 +1,6 @@
 // What a target or a rule group of each slot costs, as its owner has last reported. Each move interrupts work, so the costs change rarely:
 // small differences are ignored, and a cost falls only after it has been lower for a long time.
-
-/** The hash of an item's key, or its slot, and its cost. Costs of targets and of groups have different units. */
-export type ItemCost = readonly [keyHash: number, cost: number]
-export type WorkCosts = Readonly<Record<'groups' | 'targets', readonly ItemCost[]>>
+import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 
 const changeFactorMin = 1.5
 const fallsAfterMs = 900_000

@@ -2,8 +2,8 @@
 //
 //   subject   node.‹node name›.‹channel›          body   the channel's request; the reply contains its response
 //
-// Requests and responses are plain data. Channels that assign work to a node use types of the parts that do this work,
-// and are defined next to them.
+// Requests and responses are plain data. The channels that assign work (actors/*/control.ts) never leave the process, so they are declared
+// next to the actors whose types they use.
 import type {
   ActiveTarget,
   AlertmanagerUrls,
@@ -20,6 +20,7 @@ import type {
 import type { ReplicaStatus } from '../http/cluster-responses.ts'
 import type { HistoryWork } from '../http/history-responses.ts'
 import type { Labels } from '../../src/model/labels.ts'
+import { requestSubject, streamSubject, type RequestSubject, type StreamSubject } from './subject.ts'
 
 /** A request of type Q that is answered by an A. */
 export interface Channel<Q, A> {
@@ -52,8 +53,8 @@ export const pauseMsMax = 7 * 86_400_000
 const orderDeadlineMs = 120_000
 
 /** @param node one word. */
-export function subjectOf<Q, A>(node: string, { name }: Channel<Q, A>): string {
-  return `node.${node}.${name}`
+export function subjectOf<Q, A>(node: string, { name }: Channel<Q, A>): RequestSubject<Q, A> {
+  return requestSubject(`node.${node}.${name}`)
 }
 
 /** What status pages ask every node, and orders to its actors. Each node answers about its own share. */
@@ -97,7 +98,7 @@ export const channels = {
   historyWork: channel<null, readonly HistoryWork[]>('history.work'),
 } as const
 
-/** The subject on which a node of a hive responds to a channel's requests from other nodes. */
-export function statusSubject(node: number, channel: string): string {
-  return `status.${node}.${channel}`
+/** The subject on which a node of a hive responds to a channel's requests from other nodes. Each piece has some items of the list. */
+export function statusSubject<Q, Item>(node: number, { name }: Channel<Q, readonly Item[]>): StreamSubject<Q, readonly Item[]> {
+  return streamSubject(`status.${node}.${name}`)
 }

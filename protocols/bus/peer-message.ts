@@ -1,7 +1,6 @@
 // The HTTP requests that nodes of a hive send each other. They carry what is too large for NATS or is needed while NATS is down, such as
 // parts of queries and the files of replicas. Requests and responses are msgpack, with columns in binary. Nodes of different versions work
-// together, so the names of kinds and fields must not change. src/replication/older-releases/peer-responses.ts completes the
-// responses of older releases.
+// together, so the names of kinds and fields must not change. peer-responses.ts has the response to each kind.
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import type { StatePart } from '../alertmanager/cluster.ts'
@@ -33,23 +32,22 @@ export type ReadOptions = Readonly<{
   accepted?: readonly Loss[]
 }>
 
+/** Runs a storage operation, such as part of a query, on some shards. src/storage/shared/operations.ts declares the operations. */
+export type OperationRequest = ReadOptions &
+  Readonly<{
+    kind: 'ask'
+    operation: string
+    question: unknown
+    /** The query that this operation belongs to: whether a rule runs it, and when it arrived. Decides who gets memory first. */
+    query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
+  }>
+
 /**
  * Kinds and fields keep the names that released versions send. `ask` runs an operation, whose request is `question`; `look` polls the
  * node's view; `early` carries hinted records; `copy` starts a transfer of files, and the field `copy` is the id of that transfer.
  */
 export type PeerRequest =
-  /** Runs a storage operation, such as part of a query, on some shards. */
-  | (ReadOptions &
-      Readonly<{
-        kind: 'ask'
-        operation: string
-        question: unknown
-        /**
-         * The query that this operation is a part of: whether it is a rule's, and the wall time of its arrival.
-         * Decides who gets memory first.
-         */
-        query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
-      }>)
+  | OperationRequest
   | HintRequest
   | GossipRequest
   /** Passes the records of rules in the same way (rule-records.ts). */
@@ -197,8 +195,10 @@ export function decodePeerMessage(bytes: Uint8Array): unknown {
   }
 }
 
+export const decodePeerRequest = (bytes: Uint8Array) => decodePeerMessage(bytes) as PeerRequest
+
 /** `isWaitingForMemory`: the request may succeed once other queries on that node have ended. `losses`: why a replica refuses. */
-type Failure = Readonly<{ code: ErrorCode; message: string; isWaitingForMemory?: boolean; losses?: unknown }>
+export type PeerFailure = Readonly<{ code: ErrorCode; message: string; isWaitingForMemory?: boolean; losses?: unknown }>
 
 export function encodeFailure(thrown: unknown): Uint8Array {
   const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
@@ -209,10 +209,10 @@ export function encodeFailure(thrown: unknown): Uint8Array {
     message: messageOf(thrown),
     ...(losses !== undefined && { losses }),
     ...(isWaitingForMemory && { isWaitingForMemory }),
-  } satisfies Failure)
+  } satisfies PeerFailure)
 }
 
 export function decodeFailure(bytes: Uint8Array): PromhiveError {
-  const { code, message, ...detail } = decodePeerMessage(bytes) as Failure
+  const { code, message, ...detail } = decodePeerMessage(bytes) as PeerFailure
   return new PromhiveError(code, message, detail)
 }

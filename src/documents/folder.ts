@@ -4,7 +4,8 @@ import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Clock } from '../ports/clock.ts'
 import { directoryOf, makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
-import { hashOf, VersionHistory, type Version } from './history.ts'
+import { hashOf, VersionHistory } from './history.ts'
+import type { Version } from '../../protocols/bus/document-messages.ts'
 
 export type FolderDependencies = Readonly<{ disk: Disk; clock: Pick<Clock, 'nowMs'>; logger: Logger }>
 

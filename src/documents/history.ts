@@ -11,19 +11,7 @@ import type { Logger } from '../base/logger.ts'
 import { count, flag, list, object, text, textOf, withDefault } from '../base/shape.ts'
 import { xxhash64 } from '../base/xxhash64.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
-
-export type Version = Readonly<{
-  id: string
-  parents: readonly string[]
-  /** Larger than that of all parents. */
-  generation: number
-  /** Of its text; '' for a deletion. */
-  hash: string
-  author: string
-  /** Whether it was found in the file, and not saved through the server. */
-  isFromFile: boolean
-  timeMs: number
-}>
+import type { Version } from '../../protocols/bus/document-messages.ts'
 
 export const versionsKept = 20
 const indexVersion = 1

@@ -13,8 +13,9 @@ import type { KnownBlock } from './catalog-file.ts'
 import { claimsPrefix, decodeClaim, type Claim } from './identity/claims.ts'
 import { withoutDuplicates } from './duplicates.ts'
 import { inParallel } from '../base/concurrency-limit.ts'
-import { decodeDeletion, deletionsPrefix, type Deletion } from './deletions.ts'
+import { decodeDeletion, deletionsPrefix } from './deletions.ts'
 import { decodeRename, renameKey, renamesPrefix, type Rename } from './identity/renames.ts'
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
 
 /**
  * Blocks that are marked for deletion are read for another day: by then,

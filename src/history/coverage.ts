@@ -18,8 +18,9 @@
 // a new disk has sources of the same names with fewer samples. Without a record all sources are new, which costs time but no samples.
 import { largest } from '../base/extremes.ts'
 import type { TimeRange } from './cover.ts'
-import { asExpected, finestBlocks, lostTimes, markedAmong, type BucketBlock, type ExpectedBlock } from './lost-blocks.ts'
+import { asExpected, finestBlocks, lostTimes, markedAmong, type BucketBlock } from './lost-blocks.ts'
 import { before, difference, intersection, rangeOf, touches, union } from './ranges.ts'
+import type { Coverage, LocalSource } from '../../protocols/bus/history-messages.ts'
 
 type Times = Readonly<{ minTime: number; maxTime: number }>
 /** As in a block's meta.json, which omits empty lists. */
@@ -29,32 +30,6 @@ export type LocalBlock = Times &
     promhive?: Readonly<{ shard: number; hive?: string | undefined }>
     compaction: Readonly<{ sources?: readonly string[]; parents?: readonly (Times & Readonly<{ ulid: string }>)[] }>
   }>
-/** `shard`: only in a hive, and not before release 0.4. */
-type LocalSource = readonly [name: string, startMs: number, endMs: number, shard?: number | null]
-
-/** Plain JSON, so all times are finite. */
-export type Coverage = Readonly<{
-  /** Grows with each change. The nodes of a hive adopt the highest. */
-  revision: number
-  /** The wall time at which the local sources were listed. */
-  observedMs: number
-  localSources: readonly LocalSource[]
-  bucketSources: readonly number[]
-  /** The keys of `Observation.uncut`. */
-  uncut: readonly string[]
-  /** The number of `Observation.deletions`. */
-  deletions: number
-  /** The end of the bucket's blocks, and of the windows for which the heads were looked at. */
-  uploadedUntilMs: number
-  headsUntilMs: number
-  /** Times at which the bucket may have samples that the storage lacks. */
-  uncovered: readonly TimeRange[]
-  /** Times at which the storage may have samples that the bucket lacks. */
-  pending: readonly TimeRange[]
-  /** The bucket's blocks in the storage's time, and the pending times at which it has lost one. Release 0.3 recorded neither. */
-  expected?: readonly ExpectedBlock[]
-  lost?: readonly TimeRange[]
-}>
 
 export const neverMs = Number.MIN_SAFE_INTEGER
 export const noCoverage: Coverage = {

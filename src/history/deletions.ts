@@ -18,10 +18,8 @@ import { beforeWindow } from './points.ts'
 import { difference, rangeOf } from './ranges.ts'
 import type { Exemption } from './blocks/exemptions.ts'
 import { withoutSeams } from './blocks/older-exemptions.ts'
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
 
-/** `owner`: the external labels of its server. Only those that come from a ledger have `isInherited` (identity/own-deletions.ts). */
-export type Deletion = TimeRange &
-  Readonly<{ id: string; owner: Labels; ofAllServers: boolean; matchers: readonly Matcher[]; isInherited?: boolean }>
 /** Returns the deleted times of a series. */
 export type DeletedTimes = (labels: Labels) => readonly TimeRange[]
 

@@ -12,10 +12,10 @@ import { encodeChunks, type ChunkData } from '../tsdb/chunks/encode.ts'
 import { mergeChunks } from '../tsdb/compact/merge-chunks.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import { coverRange, type BlockPart, type TimeRange } from './cover.ts'
-import type { Deletion } from './deletions.ts'
 import { difference, rangeOf, touches } from './ranges.ts'
 import { seriesOf, type BucketSeries } from './window-difference.ts'
 import type { WindowDependencies } from './window.ts'
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
 
 export type BucketExtraction = Readonly<{
   shard: number

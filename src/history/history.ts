@@ -1,5 +1,6 @@
 // The history of a server in its bucket: keeps the list of blocks up to date, and reads series for queries.
 import type { HistoryOverview } from '../../protocols/http/history-responses.ts'
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -34,7 +35,7 @@ import { checkBlock, type CheckRequest, type CheckResult } from './blocks/check.
 import { noRemovals, removeBlocks, type RemovalCounts } from './blocks/remove.ts'
 import type { Comparison } from './coverage.ts'
 import type { BucketBlock } from './lost-blocks.ts'
-import { putDeletion, type Deletion } from './deletions.ts'
+import { putDeletion } from './deletions.ts'
 import { unlistedBlocks } from './unlisted.ts'
 import { extractShard, type BucketExtraction } from './extract.ts'
 

@@ -3,6 +3,7 @@
 // Operators also mark blocks because they are damaged. So a marked block stays expected until a check shows that it is intact.
 import type { TimeRange } from './cover.ts'
 import { rangeOf } from './ranges.ts'
+import type { ExpectedBlock } from '../../protocols/bus/history-messages.ts'
 
 /** A block of this server. */
 export type BucketBlock = Readonly<{
@@ -13,8 +14,6 @@ export type BucketBlock = Readonly<{
   sources: Float64Array
   state: 'intact' | 'marked' | 'damaged'
 }>
-/** A block that the bucket should still have. `ulid` is missing between its upload and the next observation, `resolutionMs` if it is 0. */
-export type ExpectedBlock = TimeRange & Readonly<{ ulid?: string; resolutionMs?: number; sources: readonly number[] }>
 
 export function asExpected(block: BucketBlock): ExpectedBlock {
   const { ulid, resolutionMs, sources } = block

@@ -17,12 +17,13 @@ import { removeBlocks } from './blocks/remove.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { downloadBlock, openBlock, type CompactorDependencies } from './compactor.ts'
 import type { TimeRange } from './cover.ts'
-import { deletedIn, type DeletedTimes, type Deletion } from './deletions.ts'
+import { deletedIn, type DeletedTimes } from './deletions.ts'
 import { writeSeries, type ChunkedSeries } from './downsampling/coarse-blocks.ts'
 import { downsampledEncoding } from './downsampling/downsampled.ts'
 import { pointsWithin } from './downsampling/slice.ts'
 import { difference, rangeOf, touches } from './ranges.ts'
 import { printExemption } from './blocks/exemptions.ts'
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
 
 /** The deletions that a block still has samples of, and the number of their series. It reads only the index. */
 export async function findDeleted(

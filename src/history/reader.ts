@@ -7,7 +7,7 @@ import { hasAll } from './duplicates.ts'
 import { unlessAborted, type Fetcher } from './fetcher.ts'
 import { Reading, type ReadScope, type Unlisted } from './reading.ts'
 import { blocksBySource, type HistoryIdentity, type SourceBlocks, type SourceExtent } from './sources.ts'
-import type { Deletion } from './deletions.ts'
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
 
 const openBlocksMax = 64
 export const pageCacheBytesDefault = 32 << 20

@@ -21,8 +21,9 @@ import {
   type SourceExtent,
   type SourceKind,
 } from './sources.ts'
-import { deletedIn, type Deletion } from './deletions.ts'
+import { deletedIn } from './deletions.ts'
 import { allTime, before, difference, intersection } from './ranges.ts'
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
 
 export type ReadScope = Readonly<{
   /** The blocks of this server and of its partners are read before this time; later samples are in its storage. */

@@ -10,9 +10,10 @@ import { copySample, encodeChunks, type ChunkData } from '../tsdb/chunks/encode.
 import type { HistoryBlock } from './blocks/description.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
 import type { BlockPart } from './cover.ts'
-import { deletedIn, type Deletion } from './deletions.ts'
+import { deletedIn } from './deletions.ts'
 import { indexesIn, spanOf } from './downsampling/overlaps.ts'
 import { difference } from './ranges.ts'
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
 
 /** `samples`: for downsampled points, their numbers of samples. Valid until the next series is read. */
 export type BucketSeries = Readonly<{ labels: Labels; resolutionMs: number; samples: SampleColumns }>

@@ -21,10 +21,11 @@ import { isPatch, patchUlid } from './blocks/patches.ts'
 import { stayingBlocks, type Catalog } from './catalog.ts'
 import { coverRange, overlap, type TimeRange } from './cover.ts'
 import type { Comparison } from './coverage.ts'
-import { seriesTest, type Deletion } from './deletions.ts'
+import { seriesTest } from './deletions.ts'
 import { rangeOf, touches } from './ranges.ts'
 import { WindowDifference, type OpenBlock } from './window-difference.ts'
 import { printExemption } from './blocks/exemptions.ts'
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
 
 /** The storage's samples in [startMs, endMs). */
 export type CollectedWindow = Readonly<{

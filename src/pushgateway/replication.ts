@@ -6,7 +6,8 @@
 //
 // A node that was drained (drains.ts) gives its groups to nobody until it is a member again and has reconciled them: it takes a member's
 // groups in place of its own, and keeps only the changes that it has acknowledged while it could not reach any member.
-import type { Drains, PushgatewayRequest, PushgatewayStep } from '../../protocols/bus/peer-message.ts'
+import type { PushgatewayRequest, PushgatewayStep } from '../../protocols/bus/peer-message.ts'
+import type { PeerResponse, PushgatewayResponses, SendToPeer } from '../../protocols/bus/peer-responses.ts'
 import { utf8Bytes } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
@@ -33,7 +34,7 @@ import {
 
 export type PushgatewayPeers = Readonly<{
   membership: PushgatewayMembership
-  request(node: number, request: PushgatewayRequest, timeoutMs: number): Promise<unknown>
+  request: SendToPeer<PushgatewayRequest>
   /** Adopts another node's table of the hive, if that is newer. */
   learnTable(node: number): Promise<void>
 }>
@@ -45,8 +46,6 @@ export type ReplicationDependencies = Readonly<{
   clock: Clock
   logger: Logger
 }>
-/** `groups` is null if the digests are equal, the node runs no Pushgateway, or its groups may be outdated. */
-type Digests = Readonly<{ groups: readonly (readonly [key: string, digest: number])[] | null; drains?: Drains }>
 type Peer = Readonly<{ number: number; name: string }>
 
 const pollEveryMs = 5_000
@@ -123,7 +122,7 @@ export class PushReplication {
     record.unsharedFrom = Math.min(record.unsharedFrom ?? Infinity, offer.version)
   }
 
-  async respond(request: PushgatewayRequest): Promise<Digests | Uint8Array | null> {
+  async respond(request: PushgatewayRequest): Promise<PeerResponse<PushgatewayRequest>> {
     const { record, store } = this.#deps
     this.#checkRunning()
     record.learn(request.drains)
@@ -172,7 +171,7 @@ export class PushReplication {
     // Transfers take turns, so that a new node fetches each group only once
     const transfers = new Serial()
     const compare = async (node: number): Promise<boolean> => {
-      const { groups, drains } = (await this.#request(node, { step: 'digests', from, total }, responseDeadlineMs)) as Digests
+      const { groups, drains } = await this.#request(node, { step: 'digests', from, total }, responseDeadlineMs)
       record.learn(drains)
       this.#unreachable.delete(node)
       if (groups === null) return true
@@ -226,7 +225,8 @@ export class PushReplication {
     }
   }
 
-  #request(node: number, step: PushgatewayStep, deadlineMs: number): Promise<unknown> {
+  #request<Step extends PushgatewayStep>(node: number, step: Step, deadlineMs: number): Promise<PushgatewayResponses[Step['step']]>
+  #request(node: number, step: PushgatewayStep, deadlineMs: number): Promise<PeerResponse<PushgatewayRequest>> {
     const { peers, record } = this.#deps
     return peers.request(node, { kind: 'pushgateway', drains: record.drains, ...step }, deadlineMs)
   }
@@ -235,7 +235,7 @@ export class PushReplication {
   async #offer(node: number, all: readonly string[], deadlineMs: number): Promise<boolean> {
     const { peers, record } = this.#deps
     for (const keys of batchesOf(all)) {
-      const refusal = (await this.#request(node, { step: 'pull', from: peers.membership.number, keys }, deadlineMs)) as Digests | null
+      const refusal = await this.#request(node, { step: 'pull', from: peers.membership.number, keys }, deadlineMs)
       if (refusal === null) continue
       record.learn(refusal.drains)
       return false
@@ -249,7 +249,7 @@ export class PushReplication {
       this.#checkRunning()
       if (this.#deps.record.isDrained(node))
         throw new PromhiveError('UNAVAILABLE', `cannot accept pushed metrics from node ${node}: it was drained`)
-      await Promise.all(readVersionedGroups(bytes as Uint8Array).map((other) => this.#merge(other)))
+      await Promise.all(readVersionedGroups(bytes).map((other) => this.#merge(other)))
     }
   }
 

@@ -4,13 +4,13 @@ import type { RemoteWriteOptions } from '../config/remote-config.ts'
 import type { Labels } from '../model/labels.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { HttpClient } from '../ports/http.ts'
-import type { Base } from '../storage/shared/announced.ts'
 import type { ReadDecisions } from './decision-reader.ts'
 import type { SendableLog } from './log-merge.ts'
 import type { EndpointMetrics } from './metrics.ts'
 import type { OtherShards } from './pace.ts'
 import type { EndpointPositions } from './positions.ts'
 import type { SeriesMetadata } from './series-metadata.ts'
+import type { Base } from '../../protocols/bus/peer-responses.ts'
 
 export type EndpointDependencies = Readonly<{
   options: RemoteWriteOptions

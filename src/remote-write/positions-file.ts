@@ -17,9 +17,9 @@ import { isShortage } from '../base/file-errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { count, integer, list, object, text } from '../base/shape.ts'
 import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
-import type { AnnouncedBefore, Base } from '../storage/shared/announced.ts'
 import { ProgressNote } from './progress-note.ts'
 import { sectionShape, type Progress } from './sections.ts'
+import type { AnnouncedBefore, Base } from '../../protocols/bus/peer-responses.ts'
 
 export const baseMagic = 0x31425250
 const headBytes = 32

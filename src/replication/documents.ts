@@ -8,10 +8,12 @@
 //
 // Only members save. A drained node still follows the others, and cannot bring a deleted document back when it is restored, because a hive
 // keeps each deletion for ever. Versions are ordered by their parents; the time only chooses between those that conflict.
-//
-// Subjects are ‹kind›.‹node›.‹request›. Each response is a stream of pieces of bytes.
 import type { Bus } from '../../cluster/ports.ts'
-import { utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { documentSubjects } from '../../protocols/bus/subjects.ts'
+import type { DocumentDigests, DocumentLock } from '../../protocols/bus/document-messages.ts'
+import { decodeJsonBytes, encodeJsonBytes, type StreamSubject } from '../../protocols/bus/subject.ts'
+import { requestBytes, serveBytes } from '../../cluster/messaging.ts'
+import { utf8Bytes } from '../base/bytes.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { DocumentFolder } from '../documents/folder.ts'
@@ -31,21 +33,6 @@ export type ReplicationDependencies = Readonly<{
   logger: Logger
 }>
 
-/** `uid` names the lock: a shared dashboard, or the owner of other documents. */
-type Lock = Readonly<{ uid: string; token: string; holder: NodeId }>
-type Requests = Readonly<{
-  /** Takes the digest of all documents. Returns the digest of each one, or none if all are equal. */
-  digests: string
-  versions: string
-  text: Readonly<{ uid: string; hash: string }>
-  /** Returns whether the lock was granted. */
-  lock: Lock
-  unlock: Lock
-  /** Returns when the other node has the versions of node `from` on its disk. */
-  pull: Readonly<{ uid: string; from: NodeId }>
-}>
-type Handlers = { readonly [Name in keyof Requests]: (request: Requests[Name]) => unknown }
-
 const pollEveryMs = 30_000
 /** After a change of the membership, a node that has just started needs a moment until it responds. */
 const pollSoonMs = 2_000
@@ -55,34 +42,36 @@ const pullDeadlineMs = 15_000
 const leaseMs = 30_000
 const lockWaitMs = 10_000
 const lockRetryMs = 50
-/** Well below the largest message of NATS. */
-const pieceBytes = 64 << 10
 
 export class DocumentReplication implements Sharing {
   readonly folder: DocumentFolder
   readonly #deps: ReplicationDependencies
-  readonly #locks = new Map<string, Lock & Readonly<{ untilMs: number }>>()
-  readonly #endings: (() => void)[]
+  readonly #locks = new Map<string, DocumentLock & Readonly<{ untilMs: number }>>()
+  readonly #endings: readonly (() => void)[]
   #timer: Timer | null = null
   #pollAtMs = Infinity
   #isStopped = false
 
   constructor(deps: ReplicationDependencies) {
-    const { folder, membership } = (this.#deps = deps)
+    const { folder, membership, bus } = (this.#deps = deps)
     this.folder = folder
-    const handlers: Handlers = {
-      digests: (all) => (all === digestOf(this.#digests()) ? [] : this.#digests()),
-      versions: (uid) => folder.history.versions(uid),
-      text: ({ uid, hash }) => folder.history.read(uid, hash),
-      lock: (lock) => this.#grant(lock),
-      unlock: (lock) => this.#release(lock),
-      pull: ({ uid, from }) => {
+    const own = this.#subjectsOf(membership.number)
+    this.#endings = [
+      serveBytes(bus, own.digests, (all) => encodeJsonBytes(all === digestOf(this.#digests()) ? [] : this.#digests())),
+      serveBytes(bus, own.versions, (uid) => encodeJsonBytes(folder.history.versions(uid))),
+      serveBytes(bus, own.text, ({ uid, hash }) => folder.history.read(uid, hash)),
+      serveBytes(bus, own.lock, (lock) => encodeJsonBytes(this.#grant(lock))),
+      serveBytes(bus, own.unlock, (lock) => {
+        this.#release(lock)
+        return encodeJsonBytes(null)
+      }),
+      serveBytes(bus, own.pull, async ({ uid, from }) => {
         this.#checkMember(from)
-        return this.#pull(uid, from)
-      },
-    }
-    this.#endings = Object.entries(handlers).map(([name, handler]) => this.#serve(name, handler as (request: unknown) => unknown))
-    this.#endings.push(membership.onChange(() => this.#pollWithin(pollSoonMs)))
+        await this.#pull(uid, from)
+        return encodeJsonBytes(null)
+      }),
+      membership.onChange(() => this.#pollWithin(pollSoonMs)),
+    ]
     folder.repair()
     this.#pollWithin(0)
   }
@@ -108,7 +97,9 @@ export class DocumentReplication implements Sharing {
         )
       await Promise.all(others.map((node) => this.#pull(uid, node)))
       const result = await change()
-      const acks = await Promise.allSettled(others.map((node) => this.#request(node, 'pull', { uid, from: membership.number })))
+      const acks = await Promise.allSettled(
+        others.map((node) => this.#request(this.#subjectsOf(node).pull, { uid, from: membership.number }, pullDeadlineMs)),
+      )
       if (others.length > 0 && acks.every(({ status }) => status === 'rejected'))
         throw new PromhiveError(
           'UNAVAILABLE',
@@ -117,20 +108,20 @@ export class DocumentReplication implements Sharing {
       return result
     } finally {
       this.#release(lock)
-      for (const node of nodes) if (node !== membership.number) this.#request(node, 'unlock', lock).catch(() => {})
+      for (const node of nodes) if (node !== membership.number) this.#request(this.#subjectsOf(node).unlock, lock).catch(() => {})
     }
   }
 
   /** Waits for the lock of a node. False if the node does not respond. */
-  async #lock(node: NodeId, lock: Lock): Promise<boolean> {
+  async #lock(node: NodeId, lock: DocumentLock): Promise<boolean> {
     const { clock, membership } = this.#deps
     const untilMs = clock.monotonicMs() + lockWaitMs
     while (clock.monotonicMs() < untilMs) {
       const isGranted =
         node === membership.number
           ? this.#grant(lock)
-          : await this.#request(node, 'lock', lock)
-              .then(parsed)
+          : await this.#request(this.#subjectsOf(node).lock, lock)
+              .then(decodeJsonBytes)
               .catch(() => null)
       if (isGranted !== false) return isGranted === true
       await clock.sleep(lockRetryMs)
@@ -138,7 +129,7 @@ export class DocumentReplication implements Sharing {
     throw new PromhiveError('UNAVAILABLE', `cannot change the ${this.folder.kind.noun}: another node is changing it. Try again`)
   }
 
-  #grant(lock: Lock): boolean {
+  #grant(lock: DocumentLock): boolean {
     const nowMs = this.#deps.clock.monotonicMs()
     for (const [uid, { holder, untilMs }] of this.#locks)
       if (untilMs < nowMs || !this.#liveNodes().includes(holder)) this.#locks.delete(uid)
@@ -147,18 +138,21 @@ export class DocumentReplication implements Sharing {
     return true
   }
 
-  #release({ uid, token }: Lock): void {
+  #release({ uid, token }: DocumentLock): void {
     if (this.#locks.get(uid)?.token === token) this.#locks.delete(uid)
   }
 
   async #pull(uid: string, node: NodeId): Promise<void> {
     const { history } = this.folder
-    const versions = history.lacking(uid, versionsShape(parsed(await this.#request(node, 'versions', uid)), 'versions'))
+    const versions = history.lacking(
+      uid,
+      versionsShape(decodeJsonBytes(await this.#request(this.#subjectsOf(node).versions, uid)), 'versions'),
+    )
     const texts = new Map<string, Uint8Array>()
     for (const { hash } of versions) {
       if (hash === '' || texts.has(hash) || history.hasText(uid, hash)) continue
       try {
-        texts.set(hash, await this.#request(node, 'text', { uid, hash }))
+        texts.set(hash, await this.#request(this.#subjectsOf(node).text, { uid, hash }))
       } catch (thrown) {
         // One damaged or just removed text must not keep the others from spreading
         if (!(thrown instanceof PromhiveError) || !['NOT_FOUND', 'STORAGE_CORRUPT'].includes(thrown.code)) throw thrown
@@ -186,9 +180,9 @@ export class DocumentReplication implements Sharing {
       if (node === membership.number) continue
       const own = this.#digests()
       // Nodes of older releases, and nodes that are starting, do not respond
-      const theirs = (await this.#request(node, 'digests', digestOf(own))
-        .then(parsed)
-        .catch(() => [])) as typeof own
+      const theirs = await this.#request(this.#subjectsOf(node).digests, digestOf(own))
+        .then(decodeJsonBytes)
+        .catch(() => [])
       const known = new Map(own)
       try {
         for (const [uid, digest] of theirs) if (known.get(uid) !== digest) await this.#pull(uid, node)
@@ -198,7 +192,7 @@ export class DocumentReplication implements Sharing {
     }
   }
 
-  #digests(): readonly (readonly [uid: string, digest: string])[] {
+  #digests(): DocumentDigests {
     const { history } = this.folder
     return history.uids().map((uid) => [uid, digestOf(history.versions(uid).map(({ id }) => id))])
   }
@@ -223,34 +217,13 @@ export class DocumentReplication implements Sharing {
       .sort((a, b) => a - b)
   }
 
-  async #request<Name extends keyof Requests>(node: NodeId, name: Name, body: Requests[Name]): Promise<Uint8Array> {
-    const pieces: Uint8Array[] = []
-    for await (const piece of this.#deps.bus.stream(
-      `${this.folder.kind.subject}.${node}.${name}`,
-      { body },
-      name === 'pull' ? pullDeadlineMs : deadlineMs,
-    ))
-      pieces.push(piece.body as Uint8Array)
-    return Buffer.concat(pieces)
+  #subjectsOf(node: NodeId): ReturnType<typeof documentSubjects> {
+    return documentSubjects(this.folder.kind.subject, node)
   }
 
-  /** Sends the handler's result as it is if it is bytes, and otherwise as JSON. */
-  #serve(name: string, handler: (request: unknown) => unknown): () => void {
-    const { bus, membership } = this.#deps
-    return bus.subscribe(`${this.folder.kind.subject}.${membership.number}.${name}`, ({ body }, reply) => {
-      const respond = async (): Promise<void> => {
-        const result = await handler(body)
-        const bytes = result instanceof Uint8Array ? result : utf8Bytes(JSON.stringify(result ?? null))
-        for (let at = 0; at < bytes.length && reply.wanted; at += pieceBytes) {
-          reply.send({ body: new Uint8Array(bytes.subarray(at, at + pieceBytes)) })
-          await reply.room()
-        }
-        reply.end()
-      }
-      respond().catch((thrown: unknown) => reply.fail(thrown))
-    })
+  #request<Q, Bytes extends Uint8Array>(subject: StreamSubject<Q, Bytes>, request: NoInfer<Q>, timeoutMs = deadlineMs): Promise<Bytes> {
+    return requestBytes(this.#deps.bus, subject, request, timeoutMs)
   }
 }
 
-const parsed = (bytes: Uint8Array): unknown => JSON.parse(utf8Text(bytes))
 const digestOf = (value: unknown): string => hashOf(utf8Bytes(JSON.stringify(value)))

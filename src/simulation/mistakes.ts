@@ -8,6 +8,7 @@ import type { Http } from '../ports/http.ts'
 import type { Sockets } from '../ports/sockets.ts'
 import type { Storage } from '../server/storage/storage.ts'
 import type { Connection } from './machine.ts'
+import { subjects } from '../../protocols/bus/subjects.ts'
 
 /** Replaces ports of a node or an Alertmanager. */
 export type Mistake = Readonly<{
@@ -119,7 +120,7 @@ export const mistakes = {
           return bus.subscribe(
             subject,
             (message, reply) => {
-              if (!subject.endsWith('hive.beat')) return handler(message, reply)
+              if (!subject.endsWith(subjects.heartbeat)) return handler(message, reply)
               known.set((message.body as { number: number }).number, [message, reply])
               for (const heartbeat of known.values()) handler(...heartbeat)
             },

@@ -7,7 +7,7 @@ import { root, sourceFiles } from './source.ts'
 /** What the parts that store, read and send samples are built from. */
 const belowStorage = [
   'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/relabel', 'src/rules', 'src/schema', 'src/cloud',
-  'src/config', 'src/pairs', 'protocols', 'cluster/ports.ts', 'cluster/read-failure.ts', 'cluster/placement',
+  'src/config', 'src/pairs', 'protocols', 'cluster/ports.ts', 'cluster/messaging.ts', 'cluster/read-failure.ts', 'cluster/placement',
 ] // prettier-ignore
 const services = ['src/storage', 'src/query', 'src/remote-write', 'src/write-receiver', 'src/history', 'src/retention']
 
@@ -16,7 +16,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/model': ['src/base'],
   'src/kernels': ['src/base'],
   'src/ports': ['src/base', 'src/model'],
-  'src/documents': ['src/base', 'src/ports', 'protocols/http'],
+  'src/documents': ['src/base', 'src/ports', 'protocols/http', 'protocols/bus/document-messages.ts'],
   'src/yaml': ['src/base'],
   'src/schema': ['src/base', 'src/model', 'src/yaml'],
   'src/cloud': ['src/base', 'src/model', 'src/ports'],
@@ -33,6 +33,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'src/cloud',
     'src/config',
     'protocols/http',
+    'protocols/bus/history-messages.ts',
   ],
   'src/write-receiver': ['src/base', 'src/pairs', 'src/model', 'protocols'],
   'src/storage': belowStorage,
@@ -102,7 +103,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   actors: [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/relabel', 'src/template', 'src/discovery',
     'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/schema', 'src/cloud', 'src/config', 'src/documents', 'protocols', 'cluster/ports.ts', 'cluster/placement', 'actors',
-    'src/storage', 'src/query',
+    'cluster/messaging.ts', 'src/storage', 'src/query',
   ], // prettier-ignore
 }
 const rooms = Object.keys(allowed).sort((a, b) => b.length - a.length)

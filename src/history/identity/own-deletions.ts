@@ -3,9 +3,9 @@ import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
 import { lastLabelsOf } from './claims.ts'
-import type { Deletion } from '../deletions.ts'
 import type { Origin } from './identity-file.ts'
 import { lineageOf, type Lineage, type SharedPast } from './lineage.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 /**
  * Gives a deletion of the ledger the present labels. One that came with the samples of another storage stays `isInherited`: it applies

@@ -1,7 +1,8 @@
 // What a server may do in its bucket, as claimant.ts has found out.
 import { printLabels, type Labels } from '../../model/labels.ts'
-import { deletionsPrefix, type Deletion } from '../deletions.ts'
+import { deletionsPrefix } from '../deletions.ts'
 import { labelFlags } from './renames.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 export type Standing = Readonly<{
   /** The external labels that it has in the bucket. They follow the configured ones once these are claimed. */

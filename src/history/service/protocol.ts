@@ -1,5 +1,6 @@
 // The messages between the main thread (client.ts) and the history thread (worker.ts), which reads and writes the bucket.
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { ErrorCode } from '../../base/errors.ts'
 import type { PoolSetup } from '../../base/query-memory/pool.ts'
 import type { HistoryOptions, HistoryStatus } from '../history.ts'
@@ -16,7 +17,6 @@ import type { RangeRequest, SeriesColumns } from '../../storage/shared/operation
 import type { Resolution } from './leaf-selector.ts'
 import type { CheckRequest, CheckResult } from '../blocks/check.ts'
 import type { Comparison } from '../coverage.ts'
-import type { Deletion } from '../deletions.ts'
 import type { BucketExtraction } from '../extract.ts'
 
 export type HistorySetup = Readonly<{

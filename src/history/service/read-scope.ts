@@ -4,7 +4,7 @@ import { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import type { TimeRange } from '../cover.ts'
-import { uncoveredBy, type Coverage, type LocalBlock } from '../coverage.ts'
+import { uncoveredBy, type LocalBlock } from '../coverage.ts'
 import type { HistoryStatus } from '../history.ts'
 import { before, difference, intersection } from '../ranges.ts'
 import type { ReadScope } from '../reading.ts'
@@ -12,6 +12,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { blockHints } from '../../tsdb/block/meta.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { uploadDelayMs } from '../unlisted.ts'
+import type { Coverage } from '../../../protocols/bus/history-messages.ts'
 
 export type ReadScopeDependencies = Readonly<{
   storage: Readonly<{ workers: StorageWorkers; holders: SeriesHolders; leavingUntilMs(): number }>

@@ -3,7 +3,7 @@
 //
 //   observe both sides ─▶ a pending window ─▶ blocks of all shards ─▶ what the bucket lacks of them ─▶ bucket ─▶ record
 import type { TimeRange } from '../cover.ts'
-import { compared, neverMs, observed, type Comparison, type Coverage, type Observation } from '../coverage.ts'
+import { compared, neverMs, observed, type Comparison, type Observation } from '../coverage.ts'
 import type { HistoryStatus } from '../history.ts'
 import { markedAmong } from '../lost-blocks.ts'
 import { before, difference, intersection, rangeOf, touches } from '../ranges.ts'
@@ -12,6 +12,7 @@ import type { Clock } from '../../ports/clock.ts'
 import type { BlockChecks } from './block-checks.ts'
 import type { HistoryState } from './state.ts'
 import { assert } from '../../base/assert.ts'
+import type { Coverage } from '../../../protocols/bus/history-messages.ts'
 
 /** The time [startMs, endMs). */
 export type Window = Readonly<{ startMs: number; endMs: number }>

@@ -3,13 +3,13 @@
 // The deletions are only a copy, in memory, of the ledgers of all shards (src/storage/shared/ledger.ts).
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { noCoverage, type Coverage } from '../coverage.ts'
-import type { Deletion } from '../deletions.ts'
+import { noCoverage } from '../coverage.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { TimeRange } from '../cover.ts'
 import type { BlockShard } from '../../tsdb/block/meta.ts'
 import { count, object, text } from '../../base/shape.ts'
 import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
+import type { Coverage, Deletion } from '../../../protocols/bus/history-messages.ts'
 
 export type HistoryStateDependencies = Readonly<{
   disk: Disk

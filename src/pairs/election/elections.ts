@@ -7,8 +7,8 @@
 // A pair prefers the server whose last failure is the older one, and else the lower name. So it does not return to a server that has just
 // restarted, whose rules lack the samples that it missed.
 import { limits } from '../../base/limits.ts'
-import { TargetElection, type Claim, type Pair } from './target-election.ts'
-import type { Timeline } from './terms.ts'
+import { TargetElection, type Pair } from './target-election.ts'
+import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
 
 /** Returns a timeline for each claim. Never rejects. */
 export type Elect = (claims: readonly Claim[]) => Promise<readonly Timeline[]>

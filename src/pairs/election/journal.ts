@@ -12,7 +12,8 @@ import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { msgpackCodec } from '../../../protocols/msgpack.ts'
 import { WriteColumns } from '../../../protocols/remote/write-columns.ts'
-import { isSameTimeline, type Timeline } from './terms.ts'
+import type { Timeline } from '../../../protocols/bus/pair-claims.ts'
+import { isSameTimeline } from './terms.ts'
 
 export interface JournalLog {
   /** The offset of the last record; 0 if there is none. */

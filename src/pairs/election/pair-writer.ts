@@ -11,11 +11,11 @@ import { failoverMs, unknownStepMs } from '../timing.ts'
 import { origin, type Origin } from '../../model/senders/sample-origin.ts'
 import { isStale } from '../../model/staleness.ts'
 import { WriteColumns } from '../../../protocols/remote/write-columns.ts'
+import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
 import type { Elect } from './elections.ts'
 import type { Journal, JournalLog } from './journal.ts'
 import { reminderOf, type Source, type Sources } from './sources.ts'
-import type { Claim } from './target-election.ts'
-import { endOf, isUnreached, placeMarker, recentPart, roleOfSample, type Timeline } from './terms.ts'
+import { endOf, isUnreached, placeMarker, recentPart, roleOfSample } from './terms.ts'
 
 export type PairWriterDependencies = Readonly<{
   appender: Appender

@@ -11,8 +11,8 @@ import type { Scope } from '../../model/scope.ts'
 import { ReplicaLabels, taggedReplica, untagged } from '../../model/senders/replica-tag.ts'
 import { isStale } from '../../model/staleness.ts'
 import type { WriteColumns } from '../../../protocols/remote/write-columns.ts'
-import { upRanks, type Claim, type Probe } from './target-election.ts'
-import type { Timeline } from './terms.ts'
+import type { Claim, Probe, Timeline } from '../../../protocols/bus/pair-claims.ts'
+import { upRanks } from './target-election.ts'
 
 export type Source = Pick<Claim, 'tenant' | 'site' | 'target' | 'replica'> & { readonly key: string; handles: number }
 

@@ -6,27 +6,8 @@
 // A time between two terms goes to the first backlog that has it.
 import { limits } from '../../base/limits.ts'
 import { failoverMs, nextStepMs, unknownStepMs } from '../timing.ts'
-import { endOf, mergeTerm, termAt, termsMax, type Term, type Timeline } from './terms.ts'
-
-/** What a request has of one target from one server. */
-export type Claim = Readonly<{
-  /** The tenant's labels, and hashes of the labels that identify the pair and the target (sources.ts). */
-  tenant: string
-  site: number
-  target: number
-  replica: string
-  /** The distinct timestamps, ascending; at least one. */
-  times: readonly number[]
-  /** The newest of them with a sample that is no staleness marker; null if there is none. */
-  sampleMs: number | null
-  /** The series with the lowest rank. It shows the interval, and which servers send equal series. */
-  probe: Probe | null
-  /** The samples have waited for so long that the leader is not expected to cover them. */
-  isOverdue: boolean
-  /** The last result that the receiver has for this source. It lets an election continue after a restart, or on another node. */
-  known?: Timeline | undefined
-}>
-export type Probe = Readonly<{ rank: number; times: number[]; values: number[] }>
+import { endOf, mergeTerm, termAt, termsMax } from './terms.ts'
+import type { Claim, Probe, Term, Timeline } from '../../../protocols/bus/pair-claims.ts'
 
 /** What an election shares with those for the pair's other targets. */
 export interface Pair {

@@ -5,21 +5,10 @@
 //   b        ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○
 //   terms   ├─ a ─┤  ├──── b ────┤  ├ a ┤└ undecided, until a sends its next scrape or fails
 import { limits } from '../../base/limits.ts'
+import type { Term, Timeline } from '../../../protocols/bus/pair-claims.ts'
 
 export const termsMax = 32
 
-/** The closed range from a server's first elected scrape to its last. */
-export type Term = { readonly replica: string; fromMs: number; toMs: number }
-export type Timeline = Readonly<{
-  /** Sorted, and without overlaps. */
-  terms: readonly Readonly<Term>[]
-  /** The last ranges in which several scrapes in a row have failed. */
-  failures: readonly Readonly<Term>[]
-  /** The estimated scrape interval. */
-  stepMs: number
-  /** Whether the server has dropped the target. */
-  hasEnded: boolean
-}>
 export type Role = 'elected' | 'standby' | 'undecided'
 
 /** The index of the last term that begins at or before a time; −1 if there is none. */

@@ -1,8 +1,9 @@
 // Shares the history's state (state.ts) between the nodes of a hive. It needs no consensus: deletions are only ever added, and an old
 // coverage is still true of the sources that it names. A node pulls when another one announces a change, and at regular intervals.
 import type { Bus } from '../../../cluster/ports.ts'
-import type { Coverage } from '../../history/coverage.ts'
-import type { Deletion } from '../../history/deletions.ts'
+import { subjects } from '../../../protocols/bus/subjects.ts'
+import { decodeJsonText, encodeJsonText, type JsonText, type RequestSubject } from '../../../protocols/bus/subject.ts'
+import { sendRequest, serve } from '../../../cluster/messaging.ts'
 import type { NodeId } from '../../model/ids.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { HistoryState } from '../../history/service/state.ts'
@@ -10,14 +11,6 @@ import { utf8Bytes } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 
 export type StateExchangeDependencies = Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table'>; state: HistoryState }>
-
-/** For each request, the types of its body and of its response. */
-type Requests = Readonly<{
-  /** Takes a checksum of the requester's deletions, and returns none if it is that of the responder's. */
-  summary: [number, Readonly<{ target: string; revision: number; deletions: readonly Deletion[] }>]
-  coverage: [null, Readonly<{ target: string; coverage: Coverage }>]
-  pull: [NodeId, null]
-}>
 
 const deadlinesMs = { summary: 2_000, coverage: 10_000, pull: 5_000 } as const
 
@@ -29,15 +22,16 @@ export class StateExchange {
 
   constructor(deps: StateExchangeDependencies) {
     const { state } = deps
+    const { number } = deps.membership
     this.#deps = deps
     this.#subscriptions = [
-      this.#serve('summary', async (check) => ({
+      this.#serve(subjects.historySummary(number), async (check) => ({
         target: state.target,
         revision: state.coverage.revision,
         deletions: check === this.#deletionsCheck() ? [] : state.deletions,
       })),
-      this.#serve('coverage', async () => ({ target: state.target, coverage: state.coverage })),
-      this.#serve('pull', async (from) => (await this.pull([from]), null)),
+      this.#serve(subjects.historyCoverage(number), async () => ({ target: state.target, coverage: state.coverage })),
+      this.#serve(subjects.historyPull(number), async (from) => (await this.pull([from]), null)),
     ]
   }
 
@@ -45,21 +39,22 @@ export class StateExchange {
   async pull(nodes = this.#others()): Promise<void> {
     const { state } = this.#deps
     const check = this.#deletionsCheck()
-    const summaries = await Promise.all(nodes.map((node) => this.#request(node, 'summary', check)))
+    const summaries = await Promise.all(nodes.map((node) => this.#request(subjects.historySummary(node), check, deadlinesMs.summary)))
     for (const [i, summary] of summaries.entries()) {
       if (summary === null) continue
       this.targets.last.set(nodes[i]!, summary.target)
       this.targets.all.add(summary.target)
       await state.noteApplied(summary.deletions)
       if (summary.target !== state.target || summary.revision <= state.coverage.revision) continue
-      const newer = await this.#request(nodes[i]!, 'coverage', null)
+      const newer = await this.#request(subjects.historyCoverage(nodes[i]!), null, deadlinesMs.coverage)
       if (newer !== null) state.record(newer.target, newer.coverage)
     }
   }
 
   /** Resolves when all nodes that respond have this node's state. */
   async announce(): Promise<void> {
-    await Promise.all(this.#others().map((node) => this.#request(node, 'pull', this.#deps.membership.number)))
+    const { number } = this.#deps.membership
+    await Promise.all(this.#others().map((node) => this.#request(subjects.historyPull(node), number, deadlinesMs.pull)))
   }
 
   close(): void {
@@ -77,20 +72,11 @@ export class StateExchange {
   }
 
   /** Null if the node is down, has no bucket, or runs an earlier release. */
-  #request<Name extends keyof Requests>(node: NodeId, name: Name, body: Requests[Name][0]): Promise<Requests[Name][1] | null> {
-    return this.#deps.bus.request(`history.${node}.${name}`, { body }, deadlinesMs[name]).then(
-      (response) => JSON.parse(response.body as string) as Requests[Name][1],
-      () => null,
-    )
+  #request<Q, A>(subject: RequestSubject<Q, JsonText<A>>, request: NoInfer<Q>, deadlineMs: number): Promise<A | null> {
+    return sendRequest(this.#deps.bus, subject, request, deadlineMs).then(decodeJsonText, () => null)
   }
 
-  #serve<Name extends keyof Requests>(name: Name, handler: (body: Requests[Name][0]) => Promise<Requests[Name][1]>): () => void {
-    const { bus, membership } = this.#deps
-    return bus.subscribe(`history.${membership.number}.${name}`, ({ body }, reply) => {
-      handler(body as Requests[Name][0]).then(
-        (response) => reply.send({ body: JSON.stringify(response) }),
-        (thrown: unknown) => reply.fail(thrown),
-      )
-    })
+  #serve<Q, A>(subject: RequestSubject<Q, JsonText<A>>, handler: (request: Q) => Promise<NoInfer<A>>): () => void {
+    return serve(this.#deps.bus, subject, (request) => handler(request).then(encodeJsonText))
   }
 }

@@ -7,6 +7,7 @@ import { largest, smallest } from '../../base/extremes.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import type { FileTransfer, WindowRequest } from '../../../protocols/bus/peer-message.ts'
+import { operationRequest } from '../peers/operation-request.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { requestDeadlineMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { ReplicaFetcher } from '../replicas/replica-fetcher.ts'
@@ -48,7 +49,7 @@ export async function collectWindow(
       if (shards.length > 0) own.take(transfer.copy, target)
       files = transfer.files
     } else {
-      const transfer = (await peers.request(node, request, transferDeadlineMs)) as FileTransfer
+      const transfer = await peers.request(node, request, transferDeadlineMs)
       try {
         await fetcher.fetchGiven(node, transfer, target)
       } finally {
@@ -73,15 +74,8 @@ export async function collectedBlocks({
   const done = new Cancel()
   const lists = Array.from(sharesOf(membership, Infinity), async ([node, shards]) => {
     if (shards.length === 0) return []
-    const request = {
-      kind: 'ask',
-      operation: operations.blocks.name,
-      question: null,
-      shards,
-      offsets: shards.map(() => 0),
-      ...about,
-    } as const
-    return (await (node === membership.number ? own.respond(request, done) : peers.request(node, request, requestDeadlineMs))) as BlockLists
+    const request = operationRequest(operations.blocks, null, { shards, offsets: shards.map(() => 0), ...about })
+    return node === membership.number ? own.respond(request, done) : peers.request(node, request, requestDeadlineMs)
   })
   return (await Promise.all(lists).finally(() => done.cancel())).flat()
 }

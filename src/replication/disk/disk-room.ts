@@ -1,7 +1,6 @@
 // Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner goes by the same
 // reports, but may have old ones or run an older release, so the node checks for itself: before a copy by the source's report, and
 // afterwards by the real size. Retention does not count a replica until it has passed the second check and become in-sync.
-import type { DiskReport, PendingSize } from '../../../cluster/placement/disk-space.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { Serial } from '../../base/serial.ts'
 import type { ShardId } from '../../model/ids.ts'
@@ -12,6 +11,7 @@ import { housekeepingEveryMs, pollEveryMs } from '../../../actors/membership/tim
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import { filesBelow } from '../replicas/replica-fetcher.ts'
+import type { DiskReport, PendingSize } from '../../../protocols/bus/heartbeat.ts'
 
 export type DiskRoomDependencies = Readonly<{
   workers: Pick<StorageWorkers, 'requestAll' | 'holds'>

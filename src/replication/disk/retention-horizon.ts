@@ -2,15 +2,9 @@
 // queries over old data would see only some shards. So all nodes delete the blocks up to a common time, the cutoff, which the fullest
 // node sets. Each node publishes the latest cutoff that it knows whenever it applies retention to its blocks.
 import type { Bus } from '../../../cluster/ports.ts'
+import { subjects } from '../../../protocols/bus/subjects.ts'
+import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Clock } from '../../ports/clock.ts'
-
-const subject = 'hive.room'
-
-/**
- * The published message: a cutoff (`fromMs`) and the sender's size limit. Only nodes with the same limit adopt the cutoff, so a mistyped
- * limit on one node deletes nothing on the others.
- */
-type Room = Readonly<{ limit: string; fromMs: number }>
 
 export class RetentionHorizon {
   readonly #bus: Bus
@@ -21,10 +15,7 @@ export class RetentionHorizon {
   constructor(bus: Bus, clock: Pick<Clock, 'nowMs'>) {
     this.#bus = bus
     this.#clock = clock
-    this.#unsubscribe = bus.subscribe(subject, ({ body }) => {
-      const { limit, fromMs } = body as Room
-      this.#hear(limit, fromMs)
-    })
+    this.#unsubscribe = subscribe(bus, subjects.retentionCutoff, ({ limit, fromMs }) => this.#hear(limit, fromMs))
   }
 
   /** The cutoff: some node with this limit had no room for blocks that end at or before it. It is -Infinity if unknown. */
@@ -35,7 +26,7 @@ export class RetentionHorizon {
   publish(limit: string, fromMs: number): void {
     if (fromMs === -Infinity) return
     this.#hear(limit, fromMs)
-    this.#bus.publish(subject, { body: { limit, fromMs: this.fromMs(limit) } satisfies Room })
+    publish(this.#bus, subjects.retentionCutoff, { limit, fromMs: this.fromMs(limit) })
   }
 
   #hear(limit: string, fromMs: number): void {

@@ -1,10 +1,11 @@
-// Gives the responses of older nodes today's form (protocols/bus/peer-message.ts). They omit the fields that were added later, and respond
-// with nothing to a request that they do not know.
-import type { FileTransfer, PeerRequest, PeerView } from '../../../protocols/bus/peer-message.ts'
+// Gives the responses of older nodes today's form (`OlderResponses` in protocols/bus/peer-responses.ts).
+import type { PeerRequest, PeerView } from '../../../protocols/bus/peer-message.ts'
+import type { OlderResponses, PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { NodeId } from '../../model/ids.ts'
 
 /** Throws UNAVAILABLE if the node does not know the request, and the caller cannot do without a response. */
+export function currentResponse<Request extends PeerRequest>(node: NodeId, request: Request, response: unknown): PeerResponse<Request>
 export function currentResponse(node: NodeId, request: PeerRequest, response: unknown): unknown {
   const refuse = (why: string): never => {
     throw new PromhiveError('UNAVAILABLE', why, { node })
@@ -13,10 +14,10 @@ export function currentResponse(node: NodeId, request: PeerRequest, response: un
     case 'look': {
       const [zeroes, noes] = [request.shards.map(() => 0), request.shards.map(() => false)]
       const defaults = { applied: zeroes, acked: zeroes, completeMs: zeroes, isSure: noes, isLost: noes, isForgotten: noes }
-      return { ...defaults, places: [], kept: [], ...(response as Pick<PeerView, 'isCutOff' | 'ends' | 'table'>) } satisfies PeerView
+      return { ...defaults, places: [], kept: [], ...(response as OlderResponses['look']) } satisfies PeerView
     }
     case 'copy':
-      return { until: 0, ...(response as FileTransfer) }
+      return { until: 0, ...(response as OlderResponses['copy']) }
     // Early builds of 0.1 list no refused hints, and releases before 0.3 no losses of a snapshot
     case 'early':
     case 'snapshot':

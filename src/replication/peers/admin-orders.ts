@@ -3,6 +3,7 @@
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
+import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { longDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { Peers } from './peers.ts'
@@ -15,13 +16,13 @@ import type { Peers } from './peers.ts'
  * @param only the name of a single node to ask, even if it is unresponsive. Used to read the files of a backup from the node that has them.
  * @param own this node's work on the same order.
  */
-export async function orderOthers(
-  order: AdminOrder,
+export async function orderOthers<Order extends AdminOrder>(
+  order: Order,
   only: string | undefined,
   membership: Pick<Membership, 'table' | 'number' | 'isAlive'>,
   peers: Pick<Peers, 'request'>,
   own: Promise<unknown> = Promise.resolve(),
-): Promise<Map<string, unknown>> {
+): Promise<Map<string, PeerResponse<Order> | Error>> {
   const before = membership.table
   const recipients = before.nodes.filter(
     ({ number, name, state }) =>
@@ -45,11 +46,11 @@ export async function orderOthers(
         .join('; ') || `no living node has shard ${shard}, or it has just moved`
     throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: ${why}`, { shard })
   }
-  const outcomeOf = (node: number, work: Promise<unknown>): Promise<unknown> =>
+  const outcomeOf = <Response>(node: number, work: Promise<Response>): Promise<Response | Error> =>
     work.catch((thrown: unknown) => {
       if (order.kind !== 'startBackup' && order.kind !== 'verify') throw thrown
       failures.set(node, messageOf(thrown))
-      return thrown
+      return thrown as Error
     })
   demandAllShards()
   const others = recipients.filter(({ number }) => number !== membership.number)

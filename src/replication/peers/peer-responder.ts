@@ -12,13 +12,13 @@ import type {
   CopiedFile,
   ExtractResponse,
   FileTransfer,
+  OperationRequest,
   PeerRequest,
   PushgatewayRequest,
   ShardTransfer,
   WindowRequest,
 } from '../../../protocols/bus/peer-message.ts'
 import { randomHex } from '../../../actors/membership/joining.ts'
-import type { Base } from '../../storage/shared/announced.ts'
 import { operations, type Operation } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { addHints } from '../spooling/hint-sender.ts'
@@ -35,6 +35,7 @@ import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
+import type { Base, PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 
 export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers
@@ -48,8 +49,8 @@ export type PeerResponderDependencies = Readonly<{
   random: Random
   dataDirectory: string
   /** Runs a hive-wide admin command on this node. */
-  obey: (order: AdminOrder) => Promise<unknown>
-  pushgateway: (request: PushgatewayRequest) => Promise<unknown>
+  obey: (order: AdminOrder) => Promise<PeerResponse<AdminOrder>>
+  pushgateway: (request: PushgatewayRequest) => Promise<PeerResponse<PushgatewayRequest>>
   /** For remote write on another node: this node's newest base (the announcements up to an offset) below `before`; null if it has none. */
   baseOf: (shard: ShardId, before: Offset) => Base | null
   /** For remote write on another node: the encoded positions up to which a shard was sent; null if they are unknown here. */
@@ -60,11 +61,14 @@ export type PeerResponderDependencies = Readonly<{
   bring: (files: readonly CopiedFile[], from: number) => Promise<void>
 }>
 
+/** Gossip is handled elsewhere, because it must work before the storage is open. */
+type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' }>
+
 /** An open transfer. `names`: the files that may be read. `usedMs`: when it was created or last read; Infinity if it never expires. */
 type Given = { readonly directory: string; readonly names: ReadonlySet<string>; usedMs: number }
 
 /** Operations that other nodes may request. */
-const askable = new Map<string, Operation<unknown, unknown>>(
+export const peerOperations = new Map<string, Operation<unknown, unknown>>(
   [
     operations.runLeaves, operations.labelNames, operations.labelValues, operations.series, operations.latest, operations.lastFloats,
     operations.samples, operations.chunks, operations.exemplars, operations.status, operations.cardinality, operations.blocks, operations.lacking, operations.cleanTombstones,
@@ -102,7 +106,8 @@ export class PeerResponder {
   }
 
   /** @param gone fires when the response has been sent, or the requesting node has disconnected. */
-  async respond(request: PeerRequest, gone: Cancellation): Promise<unknown> {
+  respond<Request extends StorageRequest>(request: Request, gone: Cancellation): Promise<PeerResponse<Request>>
+  async respond(request: StorageRequest, gone: Cancellation): Promise<PeerResponse<StorageRequest>> {
     switch (request.kind) {
       case 'ask':
         return this.#runOperation(request, gone)
@@ -147,9 +152,9 @@ export class PeerResponder {
   }
 
   /** Runs an operation within this node's query memory. `signal` must also fire once the response is sent, to release that memory. */
-  #runOperation(request: Extract<PeerRequest, { kind: 'ask' }>, signal: Cancellation): Promise<unknown> {
+  #runOperation(request: OperationRequest, signal: Cancellation): Promise<unknown[]> {
     const { own, workers, clock } = this.#deps
-    const operation = askable.get(request.operation)
+    const operation = peerOperations.get(request.operation)
     if (operation === undefined) throw new PromhiveError('BAD_REQUEST', `no node answers ${request.operation}`)
     const { isOfRule, arrivedMs } = request.query ?? { isOfRule: false, arrivedMs: clock.nowMs() }
     const priority = isOfRule ? priorities.rule : priorities.client

@@ -13,6 +13,7 @@ import {
   peerSecretHeader,
   type PeerRequest,
 } from '../../../protocols/bus/peer-message.ts'
+import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
@@ -25,7 +26,8 @@ import { currentResponse } from '../older-releases/peer-responses.ts'
 /** Protects the requesting node's memory from huge query results. */
 const responseBytesMax = 1 << 30
 /** The interval and timeout of pings while a request is pending. */
-const patienceMs = 2_000
+const pingEveryMs = 2_000
+const ping = { kind: 'ping' } as const
 
 export class Peers {
   readonly #membership: Membership
@@ -53,7 +55,12 @@ export class Peers {
   }
 
   /** Throws the other node's error, or UNAVAILABLE if that node is unreachable or stops responding. */
-  async request(node: NodeId, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<unknown> {
+  async request<Request extends PeerRequest>(
+    node: NodeId,
+    request: Request,
+    timeoutMs: number,
+    signal?: Cancellation,
+  ): Promise<PeerResponse<Request>> {
     const membership = this.#membership
     const { table } = membership
     const peer = nodeOf(table, node)
@@ -110,18 +117,18 @@ export class Peers {
 
   /** Pings a node while a request is pending, and calls `lost` if a ping fails or the node has restarted. Returns a stop function. */
   #whileReached(peer: ClusterNode, lost: () => void): () => void {
-    let timer = this.#clock.after(patienceMs, () => void request())
+    let timer = this.#clock.after(pingEveryMs, () => void request())
     let isOver = false
     const startMs = this.#clock.monotonicMs()
     const request = async (): Promise<void> => {
       try {
         const waitedMs = this.#clock.monotonicMs() - startMs
-        const { status, body } = await this.#send(peer, { kind: 'ping' }, patienceMs)
+        const { status, body } = await this.#send(peer, ping, pingEveryMs)
         // A ping returns the peer's uptime. An uptime below the age of the pending request means a restart.
-        const answeringMs = status === 200 ? (decodePeerMessage(body) as number) : 0
+        const uptimeMs = status === 200 ? currentResponse(peer.number, ping, decodePeerMessage(body)) : 0
         if (isOver) return
-        if (answeringMs < waitedMs) lost()
-        else timer = this.#clock.after(patienceMs, () => void request())
+        if (uptimeMs < waitedMs) lost()
+        else timer = this.#clock.after(pingEveryMs, () => void request())
       } catch {
         if (!isOver) lost()
       }

@@ -24,7 +24,9 @@ import { absentPeerMs, longDeadlineMs, partitionedMs, settledMs, viewDeadlineMs 
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { QueryLosses } from '../repair/query-losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
-import type { ReadIndex, ShardProgress } from '../../storage/shared/isolation.ts'
+import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
+import { operationRequest } from '../peers/operation-request.ts'
+import type { ReadIndex } from '../../storage/shared/isolation.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
 import { ReplicaChoice } from './replica-choice.ts'
@@ -368,12 +370,7 @@ export class HiveHolders implements SeriesHolders {
       ...(accepted !== undefined && { accepted }),
     }
     if (node === this.#membership.number) return this.#own.request(operation, request, about, signal)
-    return this.#peers.request(
-      node,
-      { kind: 'ask', operation: operation.name, question: request, ...about },
-      longDeadlineMs,
-      signal,
-    ) as Promise<A[]>
+    return this.#peers.request(node, operationRequest(operation, request, about), longDeadlineMs, signal)
   }
 
   /** Polls all reachable nodes and merges their views, because this node may have missed table changes and new records. */
@@ -391,7 +388,7 @@ export class HiveHolders implements SeriesHolders {
       const request = { kind: 'look', shards, revision: table.revision } as const
       const own = node === number
       const deadlineMs = this.#isReached(node) ? viewDeadlineMs : pollUnresponsiveMs
-      const known = await (own ? this.#own.view(shards, table.revision) : this.#peers.request(node, request, deadlineMs)).catch(
+      const view = await (own ? this.#own.view(shards, table.revision) : this.#peers.request(node, request, deadlineMs)).catch(
         (thrown: unknown) => {
           this.#polledMs.set(node, this.#clock.monotonicMs())
           throw thrown
@@ -399,7 +396,6 @@ export class HiveHolders implements SeriesHolders {
       )
       this.#unresponsiveUntilMs.delete(node)
       reached.add(node)
-      const view = known as PeerView
       if (view.isCutOff) partitioned.add(node)
       appendAll(spooled, view.kept)
       shards.forEach((shard, i) => {
@@ -455,7 +451,7 @@ export class HiveHolders implements SeriesHolders {
       if (after.length === 0 || !reached.has(node)) return [node, all]
       const response =
         node === number ? this.#own.lacks(after) : this.#peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
-      return [node, (await response.catch(() => all)) as number[]]
+      return [node, await response.catch(() => all)]
     }
     return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
   }

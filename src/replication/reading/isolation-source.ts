@@ -3,19 +3,19 @@
 // also say how far the logs have come, which gives the query a read index without another request.
 import type { Bus } from '../../../cluster/ports.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
+import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-report.ts'
+import { subjects } from '../../../protocols/bus/subjects.ts'
+import { sendRequest, serve } from '../../../cluster/messaging.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { HiddenAppends, ReadIndex, ShardProgress, Visibility } from '../../storage/shared/isolation.ts'
+import type { ReadIndex, Visibility } from '../../storage/shared/isolation.ts'
 import type { SeriesHolders } from '../../storage/shared/operations.ts'
 
 type Hive = Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned'> }>
-type Report = HiddenAppends & Readonly<{ progress?: ShardProgress | null | undefined }>
 
 const deadlineMs = 500
 /** How long a node that has not responded is skipped, so that not every query waits for the deadline. */
 const skipMs = 3_000
-
-const subjectOf = (node: number): string => `hive.appends.${node}`
 
 /** Serves the other nodes until the bus is closed. The returned function never rejects. @param hive null for a lone node. */
 export function isolationSource(
@@ -26,13 +26,13 @@ export function isolationSource(
 ): () => Promise<Visibility> {
   if (hive === null) return async () => ({ isolation: [own()] })
   const { bus, membership } = hive
-  const report = (): Report => ({ ...own(), progress: holders?.progress?.() })
-  bus.subscribe(subjectOf(membership.number), (_, reply) => reply.send({ body: report() }))
+  const report = (): AppendReport => ({ ...own(), progress: holders?.progress?.() })
+  serve(bus, subjects.appends(membership.number), report)
   const skippedUntilMs = new Map<number, number>()
-  const request = async (node: number): Promise<Report | null> => {
+  const request = async (node: number): Promise<AppendReport | null> => {
     if (node === membership.number || !membership.isAlive(node) || clock.monotonicMs() < (skippedUntilMs.get(node) ?? 0)) return null
     try {
-      return (await bus.request(subjectOf(node), { body: null }, deadlineMs)).body as Report
+      return await sendRequest(bus, subjects.appends(node), null, deadlineMs)
     } catch {
       skippedUntilMs.set(node, clock.monotonicMs() + skipMs)
       return null
@@ -51,7 +51,10 @@ export function isolationSource(
 }
 
 /** There is none unless all members have reported their progress, and agree on the table. */
-function readIndex({ revision, nodes, rows }: Membership['table'], reports: ReadonlyMap<number, Report | null>): ReadIndex | undefined {
+function readIndex(
+  { revision, nodes, rows }: Membership['table'],
+  reports: ReadonlyMap<number, AppendReport | null>,
+): ReadIndex | undefined {
   const offsets = rows.map(() => 0)
   const leaders: number[] = []
   for (const { number, state } of nodes) {

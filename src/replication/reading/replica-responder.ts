@@ -22,7 +22,7 @@ import { busyPollMs, replyMs, settledMs } from '../../../actors/membership/timer
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { affecting, refuseLosses, spansOf } from '../../storage/shared/losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
-import type { ShardProgress } from '../../storage/shared/isolation.ts'
+import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
 
 export type ReplicaResponderDependencies = Readonly<{
   replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf'>

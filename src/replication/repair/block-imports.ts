@@ -4,7 +4,6 @@ import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { ForeignBlock, ImportState, Loss } from '../../../protocols/bus/repair-messages.ts'
-import type { PendingSize } from '../../../cluster/placement/disk-space.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Peers } from '../peers/peers.ts'
 import { isEstablished } from '../../../actors/membership/member-machine.ts'
@@ -13,6 +12,7 @@ import { operations } from '../../storage/shared/operations.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
 import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { PendingSize } from '../../../protocols/bus/heartbeat.ts'
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
 import { MeasuredSizes, type MeasuredSizesDependencies } from './measured-sizes.ts'
 
@@ -212,7 +212,7 @@ export class BlockImports {
     const { membership, peers } = this.#deps
     const outcomes = await Promise.allSettled(
       nodes.map(async (node) => {
-        const other = (await peers.request(node, { kind: 'imports', from: membership.number, state }, requestDeadlineMs)) as ImportState
+        const other = await peers.request(node, { kind: 'imports', from: membership.number, state }, requestDeadlineMs)
         await this.exchange(node, other)
         return other
       }),

@@ -1,6 +1,8 @@
 // Lets every node show the losses and pending imports of all nodes in its status. Nothing else depends on these reports.
 import type { Bus } from '../../../cluster/ports.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { subjects, type LossReport } from '../../../protocols/bus/subjects.ts'
+import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { NodeId } from '../../model/ids.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
@@ -10,16 +12,13 @@ import { printLoss } from '../../storage/shared/losses.ts'
 import type { BlockImports } from './block-imports.ts'
 import type { BlockOrigins } from './block-origins.ts'
 
-const subject = 'hive.losses'
 /** A node repeats its report for as long as it has losses. */
 const validMs = 3 * pollEveryMs
 
-type Report = Readonly<{ node: NodeId; texts: readonly string[] }>
-
 export class LossReports {
   readonly #clock: Clock
-  readonly #reports = new Map<NodeId, Report & Readonly<{ atMs: number }>>()
-  readonly #own: () => Report
+  readonly #reports = new Map<NodeId, LossReport & Readonly<{ atMs: number }>>()
+  readonly #own: () => LossReport
   readonly stop: () => void
 
   constructor(
@@ -35,14 +34,13 @@ export class LossReports {
       node,
       texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses, imports.waitMs, origins.failed.length),
     })
-    const unsubscribe = bus.subscribe(subject, ({ body }) => {
-      const report = body as Report
+    const unsubscribe = subscribe(bus, subjects.losses, (report) => {
       if (report.node !== node) this.#reports.set(report.node, { ...report, atMs: clock.monotonicMs() })
     })
     const stop = every(
       clock,
       pollEveryMs,
-      () => losses.all.length + origins.failed.length > 0 && bus.publish(subject, { body: this.#own() }),
+      () => losses.all.length + origins.failed.length > 0 && publish(bus, subjects.losses, this.#own()),
     )
     this.stop = () => {
       stop()

@@ -2,6 +2,7 @@
 // Replicas usually have the same blocks, which their summaries show. Only where these differ do both count their samples.
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+import { operationRequest } from '../peers/operation-request.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { OwnReplicas } from '../reading/hive-holders.ts'
@@ -68,8 +69,8 @@ export class ReplicaComparison {
     const about = { shards: [shard], total: totalOf(membership.table), offsets, isLookedUp: true, isPatient: false }
     const responses = await (node === membership.number
       ? own.request(operation, request, about)
-      : peers.request(node, { kind: 'ask', operation: operation.name, question: request, ...about }, longDeadlineMs))
-    const response = (responses as (A | null)[]).find((one) => one !== null)
+      : peers.request(node, operationRequest(operation, request, about), longDeadlineMs))
+    const response = responses.find((one) => one !== null)
     if (response === undefined) throw new PromhiveError('UNAVAILABLE', `node ${node} has no replica of shard ${shard}`)
     return response
   }

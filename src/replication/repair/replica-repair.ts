@@ -263,7 +263,7 @@ export class ReplicaRepair {
       responder.take(extract.copy, directory)
       return extract
     }
-    const extract = (await peers.request(node, request, transferDeadlineMs)) as ExtractResponse
+    const extract = await peers.request(node, request, transferDeadlineMs)
     try {
       await fetcher.fetchGiven(node, extract, directory)
       return extract

@@ -19,7 +19,6 @@ import { goneBehind, withBase, withNewLog } from '../../../cluster/placement/lat
 import { withChild, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import { logOf, nextLog, type ClusterTable, type GoneRecords, type TableRow } from '../../../protocols/bus/cluster-table.ts'
-import type { PeerView } from '../../../protocols/bus/peer-message.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { ReplicaPosition } from '../../storage/main/other-replicas.ts'
 import type { Peers } from '../peers/peers.ts'
@@ -270,7 +269,7 @@ export class LogChanges {
     const acked = new Map([[number, this.#deps.ackedTo(shard)]])
     let isUnresponsive = false
     const poll = async (node: NodeId): Promise<void> => {
-      const view = (await request(node, { kind: 'look', shards: [shard], revision: table.revision }, viewDeadlineMs)) as PeerView
+      const view = await request(node, { kind: 'look', shards: [shard], revision: table.revision }, viewDeadlineMs)
       applied.push(view.applied[0]!)
       acked.set(node, view.acked[0]!)
       const position = view.places[0]

@@ -7,7 +7,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { blockNames, isDamaged, setAsideBlock } from '../../tsdb/block/directory.ts'
-import type { CopiedFile, FileTransfer, ShardTransfer } from '../../../protocols/bus/peer-message.ts'
+import type { CopiedFile, FileTransfer } from '../../../protocols/bus/peer-message.ts'
 import { isBlockOf, removeReplicaFiles, shardDirectory } from '../../storage/shared/shard-files.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
@@ -63,7 +63,7 @@ export class ReplicaFetcher {
     const { peers, disk, dataDirectory } = this.#deps
     const directory = `${dataDirectory}/promhive/incoming/${shard}`
     const request = { kind: 'copy', shard, withManifest: true } as const
-    const { copy: transferId, files: all, until } = (await peers.request(from, request, deadlineMs)) as ShardTransfer
+    const { copy: transferId, files: all, until } = await peers.request(from, request, deadlineMs)
     const offered = [...Map.groupBy(all, ({ name }) => blockOf(name))]
     const pathOf = (block: string): string => `${dataDirectory}/${block}`
     const isIntact = (block: string): boolean => block !== '' && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block))
@@ -181,11 +181,7 @@ export class ReplicaFetcher {
     const file = disk.open(`${path}.part`, 'create')
     try {
       for (let position = 0; position < bytes;) {
-        const part = (await peers.request(
-          from,
-          { kind: 'read', copy: transferId, name, position, bytesMax: partBytes },
-          deadlineMs,
-        )) as Uint8Array
+        const part = await peers.request(from, { kind: 'read', copy: transferId, name, position, bytesMax: partBytes }, deadlineMs)
         if (part.length === 0) throw new PromhiveError('UNAVAILABLE', `cannot fetch ${name}: it ends after ${position} of ${bytes} bytes`)
         file.write(part, position)
         position += part.length

@@ -13,6 +13,7 @@ import { firstModulusOf, modulusOf, parentOf } from '../../../protocols/bus/shar
 import type { Clock } from '../../ports/clock.ts'
 import { owes, divergenceOf, withBrought, withReturned } from '../../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
+import { operationRequest } from '../peers/operation-request.ts'
 import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
 import { LifeCycle } from '../../../actors/runtime/life-cycle.ts'
 import { operations } from '../../storage/shared/operations.ts'
@@ -289,7 +290,7 @@ export class ShardReplicas {
     const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
     const about = { shards: [shard], total: totalOf(membership.table), offsets: [offset], isLookedUp: false, isPatient: false }
     for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
-      const request = { kind: 'ask', operation: operations.status.name, question: null, ...about } as const
+      const request = operationRequest(operations.status, null, about)
       const response = await peers.request(node, request, requestDeadlineMs).catch(() => null)
       if (response !== null) return true
     }

@@ -11,10 +11,9 @@ import type { Labels } from '../../model/labels.ts'
 import { splitLogOf } from '../../../cluster/placement/plan-splits.ts'
 import type { SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { logOf } from '../../../protocols/bus/cluster-table.ts'
-import type { PeerRequest } from '../../../protocols/bus/peer-message.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { Base, SendToPeer } from '../../../protocols/bus/peer-responses.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
-import type { Base } from '../../storage/shared/announced.ts'
 import { defaultBounds, RemoteWrite, type RemoteWriteDependencies } from '../../remote-write/manager.ts'
 import type { PositionsFile } from '../../remote-write/positions-file.ts'
 import type { Section } from '../../remote-write/sections.ts'
@@ -27,7 +26,7 @@ import type { StoredRecordsDependencies } from './stored-records.ts'
 import type { UnsentMarks } from './unsent-marks.ts'
 import { decodeSent, encodeSent, neededOf, readSent, sentInLog, SentPositions, type Sent, type Taken } from './sent-positions.ts'
 import { abandonedMs, absentPeerMs, housekeepingEveryMs, requestDeadlineMs, takeOverMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
 
 export type ShardSenderDependencies = Readonly<{
   shard: ShardId
@@ -43,7 +42,7 @@ export type ShardSenderDependencies = Readonly<{
   marks: UnsentMarks
   /** Stores the bases on this node's disk, and a copy of the progress at shutdown. */
   file: PositionsFile
-  request: (node: NodeId, request: PeerRequest, timeoutMs: number) => Promise<unknown>
+  request: SendToPeer
   remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'decisions' | 'positions' | 'bounds'>
 }>
 
@@ -410,7 +409,7 @@ export class ShardSender {
       // Try replicas even if they look dead, because their heartbeats may not have arrived yet.
       if (node === 0 || node === membership.number || !(ready.includes(node) || membership.isAlive(node))) continue
       try {
-        const base = (await request(node, { kind: 'base', shard, before: needed }, requestDeadlineMs)) as Base | null
+        const base = await request(node, { kind: 'base', shard, before: needed }, requestDeadlineMs)
         if (base === null) continue
         await file.writeBase(shard, base, remoteWrite.clock.nowMs())
         return hiveLog.keepFrom(shard, base.offset + 1)

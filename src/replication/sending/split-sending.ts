@@ -10,6 +10,7 @@ import { logOf } from '../../../protocols/bus/cluster-table.ts'
 import { smallest } from '../../base/extremes.ts'
 import type { ShardId } from '../../model/ids.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
+import { operationRequest } from '../peers/operation-request.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import type { EndpointPositions } from '../../remote-write/positions.ts'
 import type { Section } from '../../remote-write/sections.ts'
@@ -84,8 +85,8 @@ export class SplitSending {
       if (splitMs === undefined || splitMs + overlapMs < range.startMs) return []
       const question = { ...range, endMs: Math.min(range.endMs, splitMs + overlapMs) }
       const about = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isPatient: true }
-      const message = { kind: 'ask', operation: operations.samples.name, question, ...about } as const
-      return ((await request(leaderOf(membership, other), message, longDeadlineMs)) as SeriesColumns[][]).flat()
+      const message = operationRequest(operations.samples, question, about)
+      return (await request(leaderOf(membership, other), message, longDeadlineMs)).flat()
     }
     return (await Promise.all(Array.from(rows.keys(), read))).flat()
   }

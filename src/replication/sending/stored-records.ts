@@ -6,10 +6,10 @@
 // the range of the replacement log, that encodes its second.
 import { offsetsPerLog } from '../../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import type { Base } from '../../../protocols/bus/peer-responses.ts'
 import { labelBytes } from '../../model/label-bytes.ts'
 import { labelsKey } from '../../model/labels.ts'
 import { publisherEpochs } from '../../storage/shared/publishers.ts'
-import type { Base } from '../../storage/shared/announced.ts'
 import type { SendableRecord } from '../../remote-write/log-merge.ts'
 import type { SeriesColumns } from '../../storage/shared/operations.ts'
 import type { Offset } from '../../model/ids.ts'

@@ -5,7 +5,8 @@
 // A node holds hints in memory only, and loses them when it restarts. So each request names, in `after`, the last record of each shard that
 // was delivered to that node. If the node no longer has it, it gets all of the shard's unapplied spooled records again.
 import type { Clock, Timer } from '../../ports/clock.ts'
-import type { HintRequest, SpooledId, PeerRequest } from '../../../protocols/bus/peer-message.ts'
+import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
+import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
@@ -16,7 +17,7 @@ import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 export type HintSenderDependencies = Readonly<{
   spool: Pick<Spool, 'isSettled' | 'unapplied'>
   workers: Pick<StorageWorkers, 'requestOwner'>
-  peers: Readonly<{ request(node: NodeId, request: PeerRequest, timeoutMs: number): Promise<unknown> }>
+  peers: Readonly<{ request: SendToPeer }>
   membership: Membership
   clock: Clock
 }>
@@ -155,7 +156,7 @@ export class HintSender {
     }
     const request: HintRequest = { kind: 'early', records, after }
     const response = node === membership.number ? addHints(workers, request) : peers.request(node, request, requestDeadlineMs)
-    const lacking = (await response) as readonly number[]
+    const lacking = await response
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
     // `lacking` lists the shards whose hints the node refused. If it had taken earlier hints of a shard, it has lost them, so start over.
     // If it had taken none, it has yet to open its replica, so skip the shard until the next delivery.

@@ -1,9 +1,10 @@
 // Lets one node of a hive run the elections of HA pairs (src/pairs/election/), because their requests arrive at any node. It is the
 // living node with the lowest number. A node that cannot reach it elects on its own, so that writes never depend on NATS.
 import type { Bus } from '../../../cluster/ports.ts'
+import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
+import { subjects } from '../../../protocols/bus/subjects.ts'
+import { sendRequest, serve } from '../../../cluster/messaging.ts'
 import { electedTargetsMax, Elections, type Elect } from '../../pairs/election/elections.ts'
-import type { Claim } from '../../pairs/election/target-election.ts'
-import type { Timeline } from '../../pairs/election/terms.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 
@@ -16,8 +17,6 @@ const skipMs = 3_000
 /** Keeps a request within the size of a NATS message, although a claim with many terms has kilobytes. */
 const claimsPerRequestMax = 200
 
-const subjectOf = (node: number): string => `pairs.${node}`
-
 /** Serves the other nodes until the bus is closed. @param hive null for a lone node. @param headBytes the memory for series. */
 export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infinity): Elect {
   const elections = new Elections(electedTargetsMax(headBytes))
@@ -25,14 +24,14 @@ export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infin
   if (hive === null) return async (claims) => electHere(claims)
 
   const { bus, membership } = hive
-  bus.subscribe(subjectOf(membership.number), ({ body }, reply) => reply.send({ body: electHere(body as Claim[]) }))
+  serve(bus, subjects.pairElections(membership.number), electHere)
   const skippedUntilMs = new Map<number, number>()
   const request: Elect = async (claims) => {
     for (const { number, state } of membership.table.nodes) {
       if (number === membership.number || membership.isPartitioned) break
       if (state === 'left' || !membership.isAlive(number) || clock.monotonicMs() < (skippedUntilMs.get(number) ?? 0)) continue
       try {
-        return (await bus.request(subjectOf(number), { body: claims }, deadlineMs)).body as Timeline[]
+        return await sendRequest(bus, subjects.pairElections(number), claims, deadlineMs)
       } catch {
         // If the node has stopped, all others turn to the same next one
         skippedUntilMs.set(number, clock.monotonicMs() + skipMs)

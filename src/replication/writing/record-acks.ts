@@ -9,13 +9,15 @@
 // Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack has the epoch of the
 // node's newest incarnation that the replica has seen. An older incarnation learns from it that it is superseded, and ignores the ack.
 import type { Bus } from '../../../cluster/ports.ts'
+import { subjects, type AckBatch } from '../../../protocols/bus/subjects.ts'
+import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { acknowledgerOf, type Membership } from '../../../actors/membership/membership.ts'
 import { publisherEpochs } from '../../storage/shared/publishers.ts'
 import { supersededBy } from '../../storage/shared/refusals.ts'
 import type { HiveLog } from './hive-log.ts'
 import { ackGraceMs, busyPollMs, heartbeatDueMs, unresponsiveMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
 
 /**
  * `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject.
@@ -24,13 +26,6 @@ import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
  */
 export type OnApplied = (shard: ShardId, offset: Offset, refusals: Uint32Array | null, isPartial: boolean, modulus: number) => void
 type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, isPartial: boolean, modulus: number]
-/**
- * One message with acks for one writer. `offsets` has two numbers for each ack: shard and offset.
- * `refusals` (rejected samples) and `partial` (acks from partial replicas) name an ack by the index of its shard in `offsets`.
- * `moduli[n]` belongs to the nth ack, and is 1 if it is missing.
- * `epoch` is that of the writer's newest incarnation; older versions omit it.
- */
-type AckBatch = { epoch?: number; offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[]; moduli?: number[] }
 
 /** Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS. */
 const batchBytesMax = 256 << 10
@@ -39,8 +34,6 @@ const batchBytesMax = 256 << 10
  * connected, so it receives the records too.
  */
 const claimedMsMax = unresponsiveMs + 1_000
-
-const subjectOf = (node: NodeId): string => `hive.applied.${node}`
 
 export class RecordAcks {
   readonly #bus: Bus
@@ -64,8 +57,7 @@ export class RecordAcks {
     this.#clock = clock
     this.#bus = bus
     this.#membership = membership
-    this.#unsubscribe = bus.subscribe(subjectOf(membership.number), ({ body }) => {
-      const { epoch = 0, offsets, refusals, partial = [], moduli } = body as AckBatch
+    this.#unsubscribe = subscribe(bus, subjects.acks(membership.number), ({ epoch = 0, offsets, refusals, partial = [], moduli }) => {
       if (!this.#isCurrent(epoch)) return
       const refused = new Map(refusals)
       const unsure = new Set(partial)
@@ -175,7 +167,7 @@ export class RecordAcks {
   }
 
   #send(): void {
-    for (const [writer, acks] of this.#waiting) this.#bus.publish(subjectOf(writer), { body: acks })
+    for (const [writer, acks] of this.#waiting) publish(this.#bus, subjects.acks(writer), acks)
     this.#waiting.clear()
   }
 

@@ -6,14 +6,11 @@
 import { smallest } from '../../base/extremes.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
+import { subjects, type NeededOffsets } from '../../../protocols/bus/subjects.ts'
+import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { abandonedMs, housekeepingEveryMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
-
-const subject = 'hive.needs'
-
-/** A node's message with the first offset that it still needs of each shard's log. */
-type Needs = Readonly<{ node: NodeId; needs: readonly (readonly [shard: ShardId, offset: Offset])[] }>
 
 export type TrimmingDependencies = Readonly<{
   bus: Bus
@@ -27,15 +24,15 @@ export type TrimmingDependencies = Readonly<{
 /** Starts publishing offsets and trimming logs, and returns a function that stops both. */
 export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDependencies): () => void {
   const byNode = new Map<NodeId, ReadonlyMap<ShardId, Offset>>()
-  const hear = ({ node, needs }: Needs): void => void byNode.set(node, new Map(needs))
-  const unsubscribe = bus.subscribe(subject, ({ body }) => hear(body as Needs))
+  const hear = ({ node, needs }: NeededOffsets): void => void byNode.set(node, new Map(needs))
+  const unsubscribe = subscribe(bus, subjects.neededOffsets, hear)
   const stop = every(clock, housekeepingEveryMs, () => {
     const { number, table, fence } = membership
     // A fenced process must not report offsets for its node, because a newer process of that node may need other records.
     if (fence !== null) return
     const needs = table.rows.flatMap((_, shard) => (needed(shard) === undefined ? [] : [[shard, needed(shard)!] as const]))
     hear({ node: number, needs })
-    bus.publish(subject, { body: { node: number, needs } satisfies Needs })
+    publish(bus, subjects.neededOffsets, { node: number, needs })
     for (const [shard, { ready: listed, learning, verified }] of table.rows.entries()) {
       // A node that is down stays listed while the other replicas cannot be verified. That must not fill the NATS servers.
       const ready = listed.filter((node) => verified === undefined || node === number || membership.sinceHeartbeatMs(node) < abandonedMs)

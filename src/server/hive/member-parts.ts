@@ -6,7 +6,6 @@ import type { Http } from '../../ports/http.ts'
 import type { Random } from '../../ports/random.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
-import type { PeerView } from '../../../protocols/bus/peer-message.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
 import { broughtBlocksReceiver, distributeBroughtBlocks } from '../../replication/older-releases/brought-blocks.ts'
 import { ReplicaResponder } from '../../replication/reading/replica-responder.ts'
@@ -168,7 +167,7 @@ async function findOthers(membership: Membership, peers: Peers): ReturnType<Find
   const { nodes, revision } = membership.table
   const others = nodes.filter(({ number, state }) => state !== 'left' && number !== membership.number)
   const views = await Promise.allSettled(
-    others.map(async ({ number }) => (await peers.request(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)) as PeerView),
+    others.map(({ number }) => peers.request(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)),
   )
   const found = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []))
   for (const { table } of found) if (table !== null) membership.learn(decodeTable(table))

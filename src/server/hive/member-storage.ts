@@ -20,6 +20,8 @@ import { RetentionHorizon } from '../../replication/disk/retention-horizon.ts'
 import { SplitWriter } from '../../replication/splitting/split-writer.ts'
 import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
 import { hiveShardsMax, modulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
+import { operationRequest } from '../../replication/peers/operation-request.ts'
 import { collectedBlocks, collectWindow, type BlockLists } from '../../replication/bucket/window-collector.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
@@ -67,7 +69,7 @@ export class MemberStorage implements HivePart {
   readonly #split = Promise.withResolvers<void>()
   readonly whenSplit = this.#split.promise
   /** Executes this node's part of an order. */
-  obey: (order: AdminOrder) => Promise<unknown> = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
+  obey: PeerResponderDependencies['obey'] = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
   /** Responds to the Pushgateway of another node. The default is for a node that runs none. */
   pushgateway: PeerResponderDependencies['pushgateway'] = async () => ({ groups: null })
   readonly requestPeer: Peers['request'] = (...request) => this.#peers.request(...request)
@@ -317,7 +319,7 @@ export class MemberStorage implements HivePart {
   }
 
   /** See orderOthers. */
-  order(order: AdminOrder, only?: string, own?: Promise<unknown>): Promise<Map<string, unknown>> {
+  order<Order extends AdminOrder>(order: Order, only?: string, own?: Promise<unknown>): Promise<Map<string, PeerResponse<Order> | Error>> {
     return orderOthers(order, only, this.#deps.membership, this.#peers, own)
   }
 
@@ -326,7 +328,7 @@ export class MemberStorage implements HivePart {
     const { table, number } = this.#deps.membership
     const shards = table.rows.flatMap(({ ready }, shard) => (ready.includes(number) ? [shard] : []))
     const about = { shards, total: totalOf(table), offsets: shards.map(() => 0), isLookedUp: true, isPatient: true }
-    await this.#parts!.responder.respond({ kind: 'ask', operation: operations.lacking.name, question: null, ...about }, new Cancel())
+    await this.#parts!.responder.respond(operationRequest(operations.lacking, null, about), new Cancel())
   }
 
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */

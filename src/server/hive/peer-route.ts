@@ -2,7 +2,7 @@
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import {
-  decodePeerMessage,
+  decodePeerRequest,
   encodeFailure,
   encodePeerMessage,
   peerSecretHeader,
@@ -54,7 +54,7 @@ export async function respondToPeer(
     if (refusal !== null) return refusal
     const { fence } = membership
     if (fence !== null) throw new PromhiveError('UNAVAILABLE', fence.why)
-    const response = handle(decodePeerMessage(body) as PeerRequest)
+    const response = handle(decodePeerRequest(body))
     if (response === undefined) throw new PromhiveError('UNAVAILABLE', 'this node is starting')
     return { status: 200, body: encodePeerMessage(await response) }
   } catch (thrown) {

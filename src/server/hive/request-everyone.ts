@@ -5,10 +5,11 @@ import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { compareText, labelsKey } from '../../model/labels.ts'
-import type { Bus, BusMessage } from '../../../cluster/ports.ts'
+import type { Bus } from '../../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../../protocols/bus/control.ts'
 import { encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
-import type { ActiveTarget, RuleGroupStatus, TargetCount, TargetMetadata } from '../../../protocols/bus/status.ts'
+import type { ActiveTarget, RuleGroupStatus, TargetCount } from '../../../protocols/bus/status.ts'
+import { requestPieces, servePieces } from '../../../cluster/messaging.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 
 /** Asks only this node. */
@@ -21,35 +22,43 @@ export type EveryoneDependencies = Readonly<{ bus: Bus; membership: NodeMembersh
 /** Well below the default `max_payload` of NATS, 1 MiB. The metadata of one target can take tens of kilobytes. */
 const pieceBytesMax = 128 << 10
 
-/** Merges the responses of all nodes. */
-type Combine = (responses: readonly (readonly unknown[])[]) => readonly unknown[]
-const together: Readonly<Record<string, Combine>> = {
-  [channels.activeTargets.name]: targetsOfAll,
-  [channels.targetCounts.name]: countsOfAll,
-  [channels.scrapeNow.name]: targetsOfAll,
-  [channels.ruleGroups.name]: groupsOfAll,
-  [channels.evaluateNow.name]: groupsOfAll,
-  [channels.pauseTargets.name]: targetsOfAll,
-  [channels.pauseGroup.name]: groupsOfAll,
-  [channels.routes.name]: (responses) => responses.flat(),
-  [channels.flushGroup.name]: (responses) => responses.flat(),
-  [channels.pauses.name]: (responses) => responses.flat(),
-  [channels.metadata.name]: (responses) => (responses as TargetMetadata[][]).flat(),
-  [channels.writtenMetadata.name]: (responses) => responses.flat(),
-  [channels.jobMetadata.name]: (responses) => responses.flat(),
-  [channels.shardReplicas.name]: (responses) => responses.flat(),
-  [channels.historyWork.name]: (responses) => responses.flat(),
+/** A channel whose response is a list, with the function that merges the lists of all nodes. */
+type Merged<Q, Item> = Readonly<{ channel: Channel<Q, readonly Item[]>; merge: (lists: Lists<Item>) => readonly Item[] }>
+type Lists<Item> = readonly (readonly Item[])[]
+
+function merged<Q, Item>(channel: Channel<Q, readonly Item[]>, merge = (lists: Lists<Item>): readonly Item[] => lists.flat()) {
+  // The table below holds channels of different types
+  return [channel.name, { channel, merge } as Merged<unknown, unknown>] as const
 }
 
+/** By name: the channels on which nodes respond to each other. */
+const hiveChannels = new Map([
+  merged(channels.activeTargets, targetsOfAll),
+  merged(channels.targetCounts, countsOfAll),
+  merged(channels.metadata),
+  merged(channels.jobMetadata),
+  merged(channels.writtenMetadata),
+  merged(channels.ruleGroups, groupsOfAll),
+  merged(channels.scrapeNow, targetsOfAll),
+  merged(channels.evaluateNow, groupsOfAll),
+  merged(channels.pauseTargets, targetsOfAll),
+  merged(channels.pauseGroup, groupsOfAll),
+  merged(channels.pauses),
+  merged(channels.routes),
+  merged(channels.flushGroup),
+  merged(channels.shardReplicas),
+  merged(channels.historyWork),
+])
+
 /** While a target moves to another node, two nodes have it: the most recent scrape is used. */
-function targetsOfAll(responses: Parameters<Combine>[0]): ActiveTarget[] {
-  return newest((responses as ActiveTarget[][]).flat(), targetKey, ({ lastScrapeMs }) => lastScrapeMs).sort(
+function targetsOfAll(lists: Lists<ActiveTarget>): ActiveTarget[] {
+  return newest(lists.flat(), targetKey, ({ lastScrapeMs }) => lastScrapeMs).sort(
     (a, b) => compareText(a.scrapePool, b.scrapePool) || compareText(a.scrapeUrl, b.scrapeUrl),
   )
 }
 
-function countsOfAll(responses: Parameters<Combine>[0]): TargetCount[] {
-  const { true: sums = [], false: single = [] } = Object.groupBy((responses as TargetCount[][]).flat(), ({ moving }) => String(!moving))
+function countsOfAll(lists: Lists<TargetCount>): TargetCount[] {
+  const { true: sums = [], false: single = [] } = Object.groupBy(lists.flat(), ({ moving }) => String(!moving))
   return sums.concat(
     newest(
       single,
@@ -59,9 +68,9 @@ function countsOfAll(responses: Parameters<Combine>[0]): TargetCount[] {
   )
 }
 
-function groupsOfAll(responses: Parameters<Combine>[0]): RuleGroupStatus[] {
+function groupsOfAll(lists: Lists<RuleGroupStatus>): RuleGroupStatus[] {
   return newest(
-    (responses as RuleGroupStatus[][]).flatMap(keyed),
+    lists.flatMap(keyed),
     ({ key }) => key,
     ({ group }) => group.lastEvaluationMs,
   )
@@ -119,52 +128,38 @@ export function requestEveryone({
   request,
   logger,
 }: EveryoneDependencies): Readonly<{ request: RequestAll; close(): void }> {
-  const endings = Object.values(channels)
-    .filter(({ name }) => name in together)
-    .map((channel) =>
-      bus.subscribe(statusSubject(membership.number, channel.name), ({ body }, reply) => {
-        const respond = async (): Promise<void> => {
-          const items = (await request(channel as Channel<unknown, readonly unknown[]>, body)) as readonly unknown[]
-          for (const piece of piecesOf(items)) {
-            if (!reply.wanted) break
-            reply.send({ body: piece })
-            await reply.room()
-          }
-          reply.end()
-        }
-        respond().catch((thrown: unknown) => reply.fail(thrown))
-      }),
-    )
-  const requestOther = async <Q, A>(
+  const endings = Array.from(hiveChannels.values(), ({ channel }) =>
+    servePieces(bus, statusSubject(membership.number, channel), async (payload) => piecesOf(await request(channel, payload))),
+  )
+  const requestOther = async (
     node: number,
-    { name: channel, deadlineMs }: Channel<Q, A>,
-    request: Q,
+    channel: Channel<unknown, readonly unknown[]>,
+    payload: unknown,
     onFailure: () => void,
   ): Promise<readonly unknown[]> => {
     const items: unknown[] = []
     try {
-      const pieces: AsyncIterable<BusMessage> = bus.stream(statusSubject(node, channel), { body: request }, deadlineMs)
-      for await (const { body } of pieces) appendAll(items, body as readonly unknown[])
+      await requestPieces(bus, statusSubject(node, channel), payload, channel.deadlineMs, (piece) => appendAll(items, piece))
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const name = membership.table.nodes.find(({ number }) => number === node)?.name
-      logger.warn({ node: name, question: channel, err: messageOf(thrown) }, 'A node does not respond: status pages lack its part')
+      logger.warn({ node: name, question: channel.name, err: messageOf(thrown) }, 'A node does not respond: status pages lack its part')
       onFailure()
     }
     return items
   }
   return {
     async request<Q, A>(channel: Channel<Q, A>, payload: Q, onMissing?: OnMissing): Promise<A> {
-      const combine = together[channel.name]
-      if (combine === undefined) return request(channel, payload)
+      const shared = hiveChannels.get(channel.name)
+      if (shared === undefined) return request(channel, payload)
       const members = membership.table.nodes.filter(({ number, state }) => number !== membership.number && state !== 'left')
       const others = members.filter(({ number }) => membership.isAlive(number))
       for (const member of members) if (!others.includes(member)) onMissing?.(member.name, false)
-      const own = request(channel, payload) as Promise<readonly unknown[]>
-      return combine(
+      const own = request(shared.channel, payload)
+      return shared.merge(
         await Promise.all([
           own,
-          ...others.map(({ number, name }) => requestOther(number, channel, payload, () => onMissing?.(name, true))),
+          ...others.map(({ number, name }) => requestOther(number, shared.channel, payload, () => onMissing?.(name, true))),
         ]),
       ) as A
     },

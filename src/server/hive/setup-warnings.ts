@@ -4,6 +4,8 @@ import type { Membership } from '../../../actors/membership/membership.ts'
 import { hashOf } from '../../../cluster/placement/plan-work.ts'
 import type { WorkItem } from '../../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../../cluster/ports.ts'
+import { subjects, type SetupSummary } from '../../../protocols/bus/subjects.ts'
+import { publish, subscribe } from '../../../cluster/messaging.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { decodeText } from '../../base/text-file.ts'
@@ -30,10 +32,7 @@ export type SetupDependencies = Readonly<{
   clock: Clock
   logger: Logger
 }>
-type Checksums = readonly (readonly [name: string, checksum: number])[]
-type Summary = Readonly<{ node: number; flags: Checksums; jobs: Checksums }>
 
-const subject = 'hive.setup'
 const firstDiscoveryMs = 1_000
 const checkEveryMs = 10_000
 /** Nodes discover a change at different times, so a difference counts only after it has stayed the same for this long. */
@@ -43,7 +42,7 @@ const equalFlags = ['enable-feature', 'query.lookback-delta', 'query.replica-lab
 
 export class SetupWarnings {
   readonly #deps: SetupDependencies
-  readonly #summaries = new Map<number, Summary>()
+  readonly #summaries = new Map<number, SetupSummary>()
   readonly #endings: readonly (() => void)[]
   #differingSinceMs = new Map<string, number>()
   #list: readonly string[] = []
@@ -53,7 +52,7 @@ export class SetupWarnings {
     const afterDiscovery = deps.clock.after(firstDiscoveryMs, () => this.#check())
     this.#endings = [
       () => afterDiscovery.cancel(),
-      deps.bus.subscribe(subject, ({ body }) => void this.#summaries.set((body as Summary).node, body as Summary)),
+      subscribe(deps.bus, subjects.setup, (summary) => void this.#summaries.set(summary.node, summary)),
       every(deps.clock, checkEveryMs, () => this.#check()),
     ]
     this.#check()
@@ -72,7 +71,7 @@ export class SetupWarnings {
     const discovered = this.#deps.discovered()
     const own = summaryOf(this.#deps, discovered)
     try {
-      bus.publish(subject, { body: own })
+      publish(bus, subjects.setup, own)
     } catch (thrown) {
       logger.debug({ err: messageOf(thrown) }, 'Cannot publish the checksums of flags and targets')
     }
@@ -87,7 +86,7 @@ export class SetupWarnings {
     this.#list = list
   }
 
-  *#differences(own: Summary): Iterable<Readonly<{ key: string; node: string; warning: string }>> {
+  *#differences(own: SetupSummary): Iterable<Readonly<{ key: string; node: string; warning: string }>> {
     const { membership } = this.#deps
     for (const { number, name: node, state } of membership.table.nodes) {
       const other = this.#summaries.get(number)
@@ -117,7 +116,7 @@ const differenceTexts = {
     `Nodes discover different targets for job ${quote(job)}, so some may not be scraped. Give all nodes the same target files and discovery servers`,
 }
 
-function summaryOf({ settings, config, membership }: SetupDependencies, { targets }: Discovered): Summary {
+function summaryOf({ settings, config, membership }: SetupDependencies, { targets }: Discovered): SetupSummary {
   const jobs = new Map(config().scrapeJobs.map(({ options }) => [options.jobName, 0]))
   for (const { job, fullKeyHash = 0 } of targets) jobs.set(job, ((jobs.get(job) ?? 0) + fullKeyHash) >>> 0)
   const flags = equalFlags.map((name) => [name, hashOf(String(settings.flags[name]).split(',').sort().join())] as const)

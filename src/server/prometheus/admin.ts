@@ -17,7 +17,8 @@ import { BackupFiles } from '../storage/backup-files.ts'
 import { copyState } from '../storage/backup-state.ts'
 import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { StorageVerification } from '../storage/verification.ts'
-import type { NodeVerification, Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
+import type { Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
+import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import type { ReplicaRepair } from '../../replication/repair/replica-repair.ts'
 import { printLoss } from '../../storage/shared/losses.ts'
 import type { Deleting } from '../../history/service/deleting.ts'
@@ -26,7 +27,9 @@ import { originOf } from '../storage/origin.ts'
 import { writeOrigin } from '../../storage/shared/origin-file.ts'
 
 /** Sends an order to the other nodes of a hive, or only to the one with this name. See src/replication/peers/admin-orders.ts. */
-export type OrderOthers = (order: AdminOrder, only?: string, own?: Promise<unknown>) => Promise<ReadonlyMap<string, unknown>>
+export type OrderOthers = <Order extends AdminOrder>(order: Order, only?: string, own?: Promise<unknown>) => Promise<Outcomes<Order>>
+/** By node name. A node whose failure is tolerated has its error instead of a response. */
+type Outcomes<Order extends AdminOrder> = ReadonlyMap<string, PeerResponse<Order> | Error>
 
 type SnapshotOrder = Extract<AdminOrder, { kind: 'snapshot' | 'startBackup' }>
 
@@ -98,8 +101,12 @@ export class Admin implements AdminBackend {
     const found = await originOf(this.#deps, this.#deps.holders)
     // Scripts expect only blocks in a snapshot, as with Prometheus, so an id alone is not worth a folder
     const origin = found !== null && found.labels.length + found.deletions.length > 0 ? found : null
-    const responses = (await this.#everywhere({ kind: 'snapshot', name, skipHead, origin })) as Map<string, string[]>
-    return { name, warnings: [...responses].flatMap(([node, losses]) => losses.map((loss) => (node && `${node}: `) + loss)) }
+    const responses = await this.#everywhere({ kind: 'snapshot', name, skipHead, origin })
+    const warnings = [...responses].flatMap(([node, losses]) => {
+      if (losses instanceof Error) throw losses
+      return losses.map((loss) => (node && `${node}: `) + loss)
+    })
+    return { name, warnings }
   }
 
   async startBackup(): ReturnType<AdminBackend['startBackup']> {
@@ -111,7 +118,7 @@ export class Admin implements AdminBackend {
         if (all instanceof Error) return []
         if (!Array.isArray(all)) throw new PromhiveError('UNAVAILABLE', `cannot start a backup: ${node} runs a version before 0.2.0`)
         const kindOf = ({ path }: BackupFile) => (stateFolders.includes(path.split('/')[0]!) ? 'state' : 'files')
-        return [{ node, files: [], ...Object.groupBy(all as BackupFile[], kindOf) }]
+        return [{ node, files: [], ...Object.groupBy(all, kindOf) }]
       })
       return { name, parts, skipped: responses.flatMap(([node, error]) => (error instanceof Error ? [{ node, why: error.message }] : [])) }
     } catch (thrown) {
@@ -133,13 +140,14 @@ export class Admin implements AdminBackend {
 
   async verify(action: VerificationAction): Promise<Verification> {
     return Array.from(await this.#everywhere({ kind: 'verify', action }), ([node, response]) => {
-      if (!(response instanceof Error)) return { node, ...(response as NodeVerification) }
+      if (!(response instanceof Error)) return { node, ...response }
       return { node, isRunning: false, error: response.message, found: 0, accepted: [], losses: [] }
     })
   }
 
   /** Carries out an order on this node's own data. */
-  async obey(order: AdminOrder): Promise<unknown> {
+  obey<Order extends AdminOrder>(order: Order): Promise<PeerResponse<Order>>
+  async obey(order: AdminOrder): Promise<PeerResponse<AdminOrder>> {
     switch (order.kind) {
       case 'cleanTombstones':
         await this.#deps.workers.requestAll(operations.cleanTombstones, null)
@@ -160,13 +168,13 @@ export class Admin implements AdminBackend {
     }
   }
 
-  /** Returns the responses of all nodes; this node's has the name ''. That of a node whose failure is tolerated is the error. */
-  async #everywhere(order: AdminOrder): Promise<Map<string, unknown>> {
+  /** Runs an order on all nodes. This node has the name '' in the result. */
+  async #everywhere<Order extends AdminOrder>(order: Order): Promise<Outcomes<Order>> {
     const own = this.obey(order)
     const others = this.#orderOthers(order, undefined, own)
     // After a failure, the caller can clean up only when all work has ended
     await Promise.allSettled([own, others])
-    return new Map([['', await own.catch((thrown: unknown) => thrown)], ...(await others)])
+    return new Map([['', await own.catch((thrown: unknown) => thrown as Error)], ...(await others)])
   }
 
   #newName(): string {

@@ -1,9 +1,10 @@
 // Frees the room of deleted series. A series counts for the limits while a receiver of any node has it open, and receivers cannot match
 // their caches against a selector. So shortly after a deletion, they release all series that have not been sent since.
 import type { Bus } from '../../../cluster/ports.ts'
+import { subjects } from '../../../protocols/bus/subjects.ts'
+import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 
-const subject = 'series.deleted'
 /** Most live series are sent within this time. The others are only opened again. */
 const waitMs = 20_000
 
@@ -21,13 +22,13 @@ export class DeletedSeries {
     this.#clock = clock
     this.#bus = bus
     this.#releaseIdle = releaseIdle
-    this.#unsubscribe = bus?.subscribe(subject, () => this.#releaseLater())
+    this.#unsubscribe = bus === null ? undefined : subscribe(bus, subjects.seriesDeleted, () => this.#releaseLater())
   }
 
   /** To be called after a deletion. */
   notifyAll(): void {
     if (this.#bus === null) this.#releaseLater()
-    else this.#bus.publish(subject, { body: null })
+    else publish(this.#bus, subjects.seriesDeleted, null)
   }
 
   stop(): void {

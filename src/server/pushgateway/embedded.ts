@@ -1,7 +1,6 @@
 // The Pushgateway inside `promhive serve`. It has its own address, file and metrics. In a hive, its groups are replicated.
 import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
-import type { PeerView } from '../../../protocols/bus/peer-message.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { clientBytes } from '../../base/memory/client-memory.ts'
@@ -38,7 +37,7 @@ export function embeddedPushgateway(
   const request = member.storage.requestPeer
   const learnTable = async (node: number): Promise<void> => {
     const { revision } = membership.table
-    const { table } = (await request(node, { kind: 'look', shards: [], revision }, viewDeadlineMs)) as PeerView
+    const { table } = await request(node, { kind: 'look', shards: [], revision }, viewDeadlineMs)
     if (table !== null) membership.learn(decodeTable(table))
   }
   // Revisions belong to one hive, and this directory is emptied when the node joins another

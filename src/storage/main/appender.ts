@@ -22,10 +22,10 @@ import { RecordSender } from './record-sender.ts'
 import { unappliedBytesMax } from './worker-outbox.ts'
 import { beginPart, takeRef, type ShardOutbox } from './shard-outbox.ts'
 import { hiddenAppends } from './unfinished-appends.ts'
-import type { HiddenAppends } from '../shared/isolation.ts'
 import { isOwnMetric, isOwnMetricBytes, WriterLimits } from './writer-limits.ts'
 import type { LimitsOf } from '../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 
 export type { RecordLog }
 

@@ -1,6 +1,7 @@
 // Finds the samples of this node's unfinished appends in its records, so that queries can leave them out (shared/isolation.ts).
-import { hiddenMsMax, type EntryRange, type HiddenAppends } from '../shared/isolation.ts'
+import { hiddenMsMax } from '../shared/isolation.ts'
 import type { Part, ShardOutbox } from './shard-outbox.ts'
+import type { EntryRange, HiddenAppends } from '../../../protocols/bus/append-report.ts'
 
 /** Bounds the list of records if a transaction is abandoned. */
 const listedMsMax = 6 * hiddenMsMax

@@ -11,14 +11,6 @@ import { publisherEpochs } from './publishers.ts'
 import { setReplica, type PublisherRefs } from '../../pairs/record-verdicts.ts'
 import { decision } from './decisions.ts'
 
-/**
- * The valid refs of one publisher. `records` announce its series and hold at most one sample for each, with the series' newest timestamp.
- * `sequence` is the sequence number of the publisher's last record.
- */
-export type AnnouncedBefore = Readonly<{ publisher: number; sequence: number; records: readonly Uint8Array[] }>
-/** A checkpoint from which a reader can start: the refs of a shard that are valid after the record at `offset`. */
-export type Base = Readonly<{ offset: number; publishers: readonly AnnouncedBefore[] }>
-
 /** `add` creates a series from announced label bytes[from, to) and returns its number; `remove` deletes it. */
 export interface SeriesKeeper {
   add(bytes: Uint8Array, from: number, to: number): number

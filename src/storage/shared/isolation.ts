@@ -7,12 +7,7 @@
 //
 // An append is finished when all shards have applied it, so an acknowledged sample is never hidden. Waiting for unfinished appends instead
 // would make each query as slow as the slowest disk, and would not keep out those that begin between two stages.
-
-/** The entries [from, to) of a record. Its histograms are numbered after its floats. */
-export type EntryRange = [shard: number, sequence: number, from: number, to: number]
-
-/** What a query does not see of one publisher: `unfinished`, and by shard all records after `sequences`. */
-export type HiddenAppends = Readonly<{ publisher: number; sequences: readonly number[]; unfinished: readonly EntryRange[] }>
+import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 
 /** Nothing is hidden of a publisher that is not listed. */
 export type Isolation = readonly HiddenAppends[]
@@ -26,8 +21,6 @@ export const hiddenMsMax = 5_000
  * this revision of the hive's table.
  */
 export type ReadIndex = Readonly<{ revision: number; offsets: readonly number[]; leaders: readonly (number | undefined)[] }>
-/** One node's part of a read index. `led`: the shards for which it has all acknowledged records. */
-export type ShardProgress = Readonly<{ revision: number; offsets: readonly number[]; led: readonly number[] }>
 
 /** What a query must not see, and in a healthy hive what it must see. */
 export type Visibility = Readonly<{ isolation: Isolation; index?: ReadIndex | undefined }>

@@ -1,6 +1,5 @@
 // The operations that storage workers serve, with their request and response types. These are plain data, because they cross threads and
 // nodes. The handlers are in actors/storage-shard/requests.ts and src/query/worker-query.ts.
-import type { ReplicaSize } from '../../../cluster/placement/disk-space.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -9,6 +8,9 @@ import type { Matcher } from '../../model/matcher.ts'
 import type { SeriesLimits } from '../../model/series-limits.ts'
 import type { PackedLabels } from '../../model/packed-labels.ts'
 import type { CopiedFile, MapsIn } from '../../../protocols/bus/peer-message.ts'
+import type { ReplicaSize } from '../../../protocols/bus/heartbeat.ts'
+import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
+import type { Base } from '../../../protocols/bus/peer-responses.ts'
 import type { LastSamples } from '../../rules/querying.ts'
 import type { WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
 import type { Exemplar } from '../../tsdb/head/exemplars.ts'
@@ -22,12 +24,11 @@ import type {
   ResponsePiece,
   StageResponse,
 } from './query-protocol.ts'
-import type { Base } from './announced.ts'
 import type { DecisionRange } from './decisions.ts'
 import type { InheritedState } from './inherited-state.ts'
 import type { Gaps } from './gaps.ts'
 import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
-import type { ReadIndex, ShardProgress } from './isolation.ts'
+import type { ReadIndex } from './isolation.ts'
 
 export type SelectRequest = Readonly<{ matchers: readonly (readonly Matcher[])[]; startMs: number; endMs: number; limit: number }>
 /** Label names, values of the label `name`, or label sets as a JSON array, at most `limit` of them. */

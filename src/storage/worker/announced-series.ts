@@ -3,7 +3,7 @@
 import { ByteWriter } from '../../base/bytes.ts'
 import { writeReplicaTag } from '../../model/senders/replica-tag.ts'
 import { markModulus, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
-import type { Base } from '../shared/announced.ts'
+import type { Base } from '../../../protocols/bus/peer-responses.ts'
 import type { Shard } from './shard.ts'
 
 /** Small records let a reader do other work in between. */

@@ -1,0 +1,58 @@
+// The message that each node publishes once per second (actors/membership/node-membership.ts).
+import type { NodeId, ShardId } from '../../src/model/ids.ts'
+
+export type ClockReading = Readonly<{
+  number: NodeId
+  wallMs: number
+  /** For how long the sender's clock has neither jumped nor been in doubt. */
+  trustedMs: number
+  /** Set if the sender knows that its clock is wrong. */
+  isClockWrong?: true
+}>
+
+/** `splitBytes` estimates what a split adds: both halves of a block repeat parts of its index. */
+export type ReplicaSize = readonly [shard: ShardId, bytes: number, splitBytes: number]
+export type PendingSize = readonly [shard: ShardId, bytes: number]
+
+export type DiskReport = Readonly<{
+  /** The size above which retention deletes history; 0 if there is none. */
+  limitBytes: number
+  freeBytes: number
+  replicas: readonly ReplicaSize[]
+  /** The number of shards in the hive when the replicas were measured. */
+  shards: number
+  /** What the replicas have yet to import from foreign blocks. Release 0.4 does not send it. */
+  pending?: readonly PendingSize[]
+}>
+
+/** The hash of an item's key, or its slot, and its cost. Costs of targets and of groups have different units. */
+export type ItemCost = readonly [keyHash: number, cost: number]
+export type WorkCosts = Readonly<Record<'groups' | 'targets', readonly ItemCost[]>>
+
+/** A heartbeat as this release uses it. */
+export type Heartbeat = ClockReading &
+  Readonly<{
+    /** Checksum of the configuration in use; '' if the node takes no work. */
+    checksum: string
+    /** Says that the node can place targets without regard to their options. Releases up to 0.3 omit it. */
+    placesByLabels?: true
+    /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
+    unseen?: readonly string[]
+    /** In some heartbeats: the costs of this node's work, by slot. */
+    costs?: WorkCosts
+    /** The shards that this node believes it leads. */
+    firsts: readonly ShardId[]
+    /** The epoch of the sender's incarnation. Missing while the process is starting. */
+    epoch?: number
+    /** Revision of this node's table. */
+    revision: number
+    /** Set during shutdown: the time since the node stopped scraping and evaluating rules. */
+    idleMs?: number
+    /** Missing while the process is starting. */
+    disk?: DiskReport
+  }>
+
+/** Builds of release 0.1 omit these fields. actors/membership/older-nodes.ts fills them in. */
+type LaterField = 'checksum' | 'trustedMs' | 'firsts' | 'revision'
+/** The form on the wire, for all releases. Release 0.1 has its checksum in `configuration`. */
+export type SentHeartbeat = Omit<Heartbeat, LaterField> & Partial<Pick<Heartbeat, LaterField>> & Readonly<{ configuration: string }>

@@ -1,0 +1,43 @@
+// The state of the history that nodes exchange (src/replication/bucket/state-exchange.ts). src/history/coverage.ts and
+// src/history/deletions.ts explain it, and store it in the same form.
+import type { Labels } from '../../src/model/labels.ts'
+import type { Matcher } from '../../src/model/matcher.ts'
+import type { TimeSpan } from './repair-messages.ts'
+
+/** A block that the bucket should still have. `ulid` is missing between its upload and the next observation, `resolutionMs` if it is 0. */
+export type ExpectedBlock = TimeSpan & Readonly<{ ulid?: string; resolutionMs?: number; sources: readonly number[] }>
+
+/** `shard`: only in a hive, and not before release 0.4. */
+export type LocalSource = readonly [name: string, startMs: number, endMs: number, shard?: number | null]
+
+/** Plain JSON, so all times are finite. */
+export type Coverage = Readonly<{
+  /** Grows with each change. The nodes of a hive adopt the highest. */
+  revision: number
+  /** The wall time at which the local sources were listed. */
+  observedMs: number
+  localSources: readonly LocalSource[]
+  bucketSources: readonly number[]
+  /** The keys of `Observation.uncut`. */
+  uncut: readonly string[]
+  /** The number of `Observation.deletions`. */
+  deletions: number
+  /** The end of the bucket's blocks, and of the windows for which the heads were looked at. */
+  uploadedUntilMs: number
+  headsUntilMs: number
+  /** Times at which the bucket may have samples that the storage lacks. */
+  uncovered: readonly TimeSpan[]
+  /** Times at which the storage may have samples that the bucket lacks. */
+  pending: readonly TimeSpan[]
+  /** The bucket's blocks in the storage's time, and the pending times at which it has lost one. Release 0.3 recorded neither. */
+  expected?: readonly ExpectedBlock[]
+  lost?: readonly TimeSpan[]
+}>
+
+/** `owner`: the external labels of its server. Only those that come from a ledger have `isInherited`. */
+export type Deletion = TimeSpan &
+  Readonly<{ id: string; owner: Labels; ofAllServers: boolean; matchers: readonly Matcher[]; isInherited?: boolean }>
+
+/** `target` names the responder's bucket and external labels. `revision` is that of its coverage. */
+export type HistorySummary = Readonly<{ target: string; revision: number; deletions: readonly Deletion[] }>
+export type TargetCoverage = Readonly<{ target: string; coverage: Coverage }>

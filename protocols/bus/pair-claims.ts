@@ -1,0 +1,34 @@
+// The request and the result of an election between the two servers of an HA pair (src/pairs/election/).
+
+/** What a request has of one target from one server. */
+export type Claim = Readonly<{
+  /** The tenant's labels, and hashes of the labels that identify the pair and the target (src/pairs/election/sources.ts). */
+  tenant: string
+  site: number
+  target: number
+  replica: string
+  /** The distinct timestamps, ascending; at least one. */
+  times: readonly number[]
+  /** The newest of them with a sample that is no staleness marker; null if there is none. */
+  sampleMs: number | null
+  /** The series with the lowest rank. It shows the interval, and which servers send equal series. */
+  probe: Probe | null
+  /** The samples have waited for so long that the leader is not expected to cover them. */
+  isOverdue: boolean
+  /** The last result that the receiver has for this source. It lets an election continue after a restart, or on another node. */
+  known?: Timeline | undefined
+}>
+export type Probe = Readonly<{ rank: number; times: number[]; values: number[] }>
+
+/** The closed range from a server's first elected scrape to its last. */
+export type Term = { readonly replica: string; fromMs: number; toMs: number }
+export type Timeline = Readonly<{
+  /** Sorted, and without overlaps. */
+  terms: readonly Readonly<Term>[]
+  /** The last ranges in which several scrapes in a row have failed. */
+  failures: readonly Readonly<Term>[]
+  /** The estimated scrape interval. */
+  stepMs: number
+  /** Whether the server has dropped the target. */
+  hasEnded: boolean
+}>

@@ -1,0 +1,99 @@
+// The subjects on which the nodes of a hive exchange messages over NATS, with the types of these messages. control.ts adds the requests
+// of status pages, and peer-message.ts has what travels by HTTP.
+//
+// Nodes of different releases work together, so no subject or field may be renamed, and a new field must be optional.
+// test/compatibility/messages.test.ts checks both.
+import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import type { AppendReport } from './append-report.ts'
+import type { DocumentDigests, DocumentLock, Version } from './document-messages.ts'
+import type { SentHeartbeat } from './heartbeat.ts'
+import type { HistorySummary, TargetCoverage } from './history-messages.ts'
+import type { Claim, Timeline } from './pair-claims.ts'
+import { requestSubject, streamSubject, topic, type JsonBytes, type JsonText } from './subject.ts'
+
+/**
+ * One message with acks for one writer. `offsets` has two numbers for each ack: shard and offset.
+ * `refusals` (rejected samples) and `partial` (acks from partial replicas) name an ack by the index of its shard in `offsets`.
+ * `moduli[n]` belongs to the nth ack, and is 1 if it is missing.
+ * `epoch` is that of the writer's newest incarnation; older releases omit it.
+ */
+export type AckBatch = {
+  epoch?: number
+  offsets: number[]
+  refusals: [at: number, refused: Uint32Array][]
+  partial?: number[]
+  moduli?: number[]
+}
+
+/** The first offset that a node still needs of each shard's log. */
+export type NeededOffsets = Readonly<{ node: NodeId; needs: readonly (readonly [shard: ShardId, offset: Offset])[] }>
+
+/** A node's targets and rule groups: `hashes` has a name hash and a key hash for each, and `checksum` covers them all. */
+export type InventoryListing = Readonly<{ checksum: number; hashes: Uint32Array }>
+
+/**
+ * The sender has no room for blocks that end at or before `fromMs`. Only nodes with the same size `limit` adopt this cutoff, so a mistyped
+ * limit on one node deletes nothing on the others.
+ */
+export type RetentionCutoff = Readonly<{ limit: string; fromMs: number }>
+
+/** Sentences for the status of the hive about a node's losses and pending imports. */
+export type LossReport = Readonly<{ node: NodeId; texts: readonly string[] }>
+
+export type NamedChecksums = readonly (readonly [name: string, checksum: number])[]
+/** Checksums of what must be equal on all nodes: some flags, and the targets of each job. */
+export type SetupSummary = Readonly<{ node: NodeId; flags: NamedChecksums; jobs: NamedChecksums }>
+
+/** A `node` is always the receiver. A comment ends with what happens if the message is lost. */
+export const subjects = {
+  /** The next heartbeat replaces a lost one. */
+  heartbeat: topic<SentHeartbeat>('hive.beat'),
+  /** From shard leaders to a writer. Acks are cumulative, so the next one covers a lost one. */
+  acks: (node: NodeId) => topic<AckBatch>(`hive.applied.${node}`),
+  /** Logs are trimmed later. */
+  neededOffsets: topic<NeededOffsets>('hive.needs'),
+  /** Repeated whenever the sender applies retention. */
+  retentionCutoff: topic<RetentionCutoff>('hive.room'),
+  /** Repeated for as long as the sender has losses. */
+  losses: topic<LossReport>('hive.losses'),
+  /** Repeated every few seconds. */
+  setup: topic<SetupSummary>('hive.setup'),
+  /** Makes receivers of remote write release their idle series. Otherwise the deleted series count for the limits for longer. */
+  seriesDeleted: topic<null>('series.deleted'),
+
+  /** Every member responds, so that a new node does not found a second hive after NATS has lost the table. */
+  anyMember: requestSubject<null, null>('hive.here'),
+  /** Returns the address of the process that already runs as this node. Without a response, the requester starts. */
+  process: (hive: string, node: NodeId) => requestSubject<null, string>(`hive.process.${hive}.${node}`),
+  /** Takes the checksum that the requester knows, and returns null if that is current. The last inventory stays in use. */
+  inventory: (node: NodeId) => requestSubject<number | null, InventoryListing | null>(`hive.inventory.${node}`),
+  /** Sent by each query. After 0.5 s the query continues, and may see a part of an append. */
+  appends: (node: NodeId) => requestSubject<null, AppendReport>(`hive.appends.${node}`),
+  /** Returns a timeline for each claim. The requester tries the next node, and finally runs the election itself. */
+  pairElections: (node: NodeId) => requestSubject<readonly Claim[], Timeline[]>(`pairs.${node}`),
+
+  /** Takes a checksum of the requester's deletions, and returns no deletions if the responder's are equal. The next poll repeats it. */
+  historySummary: (node: NodeId) => requestSubject<number, JsonText<HistorySummary>>(`history.${node}.summary`),
+  historyCoverage: (node: NodeId) => requestSubject<null, JsonText<TargetCoverage>>(`history.${node}.coverage`),
+  /** Makes the receiver fetch the state of the given node now, and not at its next poll. */
+  historyPull: (node: NodeId) => requestSubject<NodeId, JsonText<null>>(`history.${node}.pull`),
+} as const
+
+/**
+ * The subjects on which a node serves one kind of saved documents. Polls make up for lost messages, and a lock expires.
+ * @param kind the `subject` of a kind in src/documents/kinds.ts.
+ */
+export function documentSubjects(kind: string, node: NodeId) {
+  return {
+    /** Takes the digest of all documents. Returns the digest of each document, or none if all are equal. */
+    digests: streamSubject<string, JsonBytes<DocumentDigests>>(`${kind}.${node}.digests`),
+    /** Takes a document's uid. */
+    versions: streamSubject<string, JsonBytes<readonly Version[]>>(`${kind}.${node}.versions`),
+    text: streamSubject<Readonly<{ uid: string; hash: string }>, Uint8Array>(`${kind}.${node}.text`),
+    /** Returns whether the lock was granted. */
+    lock: streamSubject<DocumentLock, JsonBytes<boolean>>(`${kind}.${node}.lock`),
+    unlock: streamSubject<DocumentLock, JsonBytes<null>>(`${kind}.${node}.unlock`),
+    /** Returns when the receiver has the versions of node `from` on its disk. */
+    pull: streamSubject<Readonly<{ uid: string; from: NodeId }>, JsonBytes<null>>(`${kind}.${node}.pull`),
+  } as const
+}

@@ -1,0 +1,9 @@
+// Builds the request that runs a storage operation on another node, so that its response has the operation's type.
+import type { OperationRequest, ReadOptions } from '../../../protocols/bus/peer-message.ts'
+import type { RespondedBy } from '../../../protocols/bus/peer-responses.ts'
+import type { Operation } from '../../storage/shared/operations.ts'
+
+export function operationRequest<Q, A>(operation: Operation<Q, A>, question: NoInfer<Q>, options: ReadOptions) {
+  const request: OperationRequest = { kind: 'ask', operation: operation.name, question, ...options }
+  return request as OperationRequest & RespondedBy<A>
+}
