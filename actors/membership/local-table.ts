@@ -40,8 +40,8 @@ export class LocalTable {
   /** When NATS last responded to a read, and when it first did so after its last outage. */
   #answeredMs: number
   #backMs = -Infinity
-  /** Why this process may not write the table; null if it may. It is checked against the table that a write would replace. */
-  refusal: () => string | null = () => null
+  /** Why this process may no longer write the table; null until it is fenced. */
+  #fencedBecause: string | null = null
 
   /** @param isMember whether this node has been in the hive before. */
   constructor(deps: LocalTableDependencies, isMember: boolean) {
@@ -55,6 +55,11 @@ export class LocalTable {
   keep(): void {
     this.#isKept = true
     this.#save()
+  }
+
+  /** Makes all further writes fail, including those that are waiting for a retry. */
+  fence(why: string): void {
+    this.#fencedBecause = why
   }
 
   /** Null until a table is known. */
@@ -171,7 +176,7 @@ export class LocalTable {
   }
 
   #checkFence(): void {
-    const why = this.refusal()
+    const why = this.#fencedBecause
     if (why !== null) throw new PromhiveError('UNAVAILABLE', `cannot change the table of the hive: ${why}`)
   }
 

@@ -109,7 +109,6 @@ export class NodeMembership implements Membership {
     this.#directory = options.directory
     this.#joinedRevision = this.table.revision
     this.bus = scopedBus(deps.bus, scopeOf(this.table))
-    localTable.refusal = () => this.fence?.why ?? null
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
     this.#assigner = new WorkAssigner(this, {
       bus: this.bus,
@@ -201,6 +200,7 @@ export class NodeMembership implements Membership {
   #fence(kind: Fence, why: string): void {
     if (!this.#life.send({ type: kind })) return
     this.fence = { kind, why }
+    this.#localTable.fence(why)
     this.#deps.logger.error({ node: this.number }, `This process takes no more writes: ${why}`)
     this.#assigner.assign()
     for (const handler of this.#handlers) handler()

@@ -11,7 +11,8 @@ import { housekeepingEveryMs, pollEveryMs } from '../../../actors/membership/tim
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import { filesBelow } from '../replicas/replica-fetcher.ts'
-import type { DiskReport, PendingSize } from '../../../protocols/bus/heartbeat.ts'
+import type { BlockImports } from '../repair/block-imports.ts'
+import type { DiskReport } from '../../../protocols/bus/heartbeat.ts'
 
 export type DiskRoomDependencies = Readonly<{
   workers: Pick<StorageWorkers, 'requestAll' | 'holds'>
@@ -21,6 +22,7 @@ export type DiskRoomDependencies = Readonly<{
   dataDirectory: string
   /** See `DiskReport`. */
   limitBytes: () => number
+  imports: Pick<BlockImports, 'pendingSizes'>
 }>
 
 /** How long the size of a copy that did not fit is remembered, so that it is not downloaded again and again. */
@@ -34,7 +36,6 @@ export class DiskRoom {
   readonly #rejected = new Map<ShardId, Readonly<{ bytes: number; atMs: number }>>()
   #timer: Timer | null = null
   #stopped = false
-  #pending: () => readonly PendingSize[] = () => []
 
   constructor(deps: DiskRoomDependencies) {
     this.#deps = deps
@@ -43,18 +44,14 @@ export class DiskRoom {
     void this.#poll()
   }
 
-  countImportsBy(pending: () => readonly PendingSize[]): void {
-    this.#pending = pending
-  }
-
   #held(): ShardId[] {
     const { membership, workers } = this.#deps
     return [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
   }
 
   async #poll(): Promise<void> {
-    const { membership, clock } = this.#deps
-    const inputs = [membership.table.revision, ...this.#held(), ...this.#pending()].join()
+    const { membership, clock, imports } = this.#deps
+    const inputs = [membership.table.revision, ...this.#held(), ...imports.pendingSizes()].join()
     if (inputs !== this.#measured.inputs || clock.monotonicMs() - this.#measured.atMs >= housekeepingEveryMs) {
       this.#measured = { inputs, atMs: clock.monotonicMs() }
       // While a worker restarts, the last sizes stay in use.
@@ -64,10 +61,10 @@ export class DiskRoom {
   }
 
   #measure(): Promise<void> {
-    const { membership, workers } = this.#deps
+    const { membership, workers, imports } = this.#deps
     return this.#measuring.run(async () => {
       const shards = membership.table.rows.length
-      const pending = this.#pending()
+      const pending = imports.pendingSizes()
       this.#sizes = { shards, pending, replicas: (await workers.requestAll(operations.replicaSizes, null)).flat() }
     })
   }

@@ -17,13 +17,14 @@ import type { ShardReplicas } from '../replicas/shard-replicas.ts'
 import { pollEveryMs, requestDeadlineMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import { overlaps, printSpan } from '../../storage/shared/losses.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'
-import { BlockImports, type BlockImportsDependencies } from './block-imports.ts'
+import type { BlockImports, BlockImportsDependencies } from './block-imports.ts'
 import { ReplicaComparison, type ReplicaComparisonDependencies } from './replica-comparison.ts'
 import { repairingNodes } from '../../../protocols/bus/older-members.ts'
 
 export type ReplicaRepairDependencies = BlockImportsDependencies &
   ReplicaComparisonDependencies &
   Readonly<{
+    imports: BlockImports
     replicas: Pick<ShardReplicas, 'isInUse' | 'isMoving' | 'movesOf'>
     fetcher: Pick<ReplicaFetcher, 'fetchGiven'>
     responder: Pick<PeerResponder, 'extract' | 'take'>
@@ -47,6 +48,9 @@ class Progress {
   readonly exhausted = new Map<string, Set<string>>()
 }
 
+/** For temporary files. It is emptied at each start. */
+export const repairDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/incoming/repair`
+
 export const compareEveryMs = 5 * 60_000
 const retryMsMax = 30_000
 
@@ -61,7 +65,7 @@ export class ReplicaRepair {
 
   constructor(deps: ReplicaRepairDependencies) {
     this.#deps = deps
-    this.imports = new BlockImports(deps, `${this.#root}/sizes`)
+    this.imports = deps.imports
     this.#comparison = new ReplicaComparison(deps)
     deps.disk.remove(this.#root)
     this.#stops = [every(deps.clock, pollEveryMs, this.#poll), deps.membership.onChange(this.#poll), deps.workers.losses.onNew(this.#poll)]
@@ -80,7 +84,7 @@ export class ReplicaRepair {
   }
 
   get #root(): string {
-    return `${this.#deps.dataDirectory}/promhive/incoming/repair`
+    return repairDirectory(this.#deps.dataDirectory)
   }
 
   #of(shard: ShardId): Progress {

@@ -33,7 +33,8 @@ import { operations, type SeriesHolders } from '../../storage/shared/operations.
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
-import { ReplicaRepair } from '../../replication/repair/replica-repair.ts'
+import { BlockImports } from '../../replication/repair/block-imports.ts'
+import { repairDirectory, ReplicaRepair } from '../../replication/repair/replica-repair.ts'
 import { LossReports } from '../../replication/repair/loss-reports.ts'
 import type { BlockOrigins } from '../../replication/repair/block-origins.ts'
 import { repeatLostDeletions } from '../../replication/replicas/lost-deletions.ts'
@@ -95,7 +96,8 @@ const copyBytesPerSecond = 50_000_000
 export function startMemberParts(deps: MemberStorageDependencies & OpenMember): MemberParts {
   const { membership, workers, hiveLog, peers, origins, clock, logger } = deps
   const fetcher = new ReplicaFetcher({ ...deps, hive: membership.table.hive, bytesPerSecond: copyBytesPerSecond })
-  const diskRoom = new DiskRoom(deps)
+  const imports = new BlockImports(deps, `${repairDirectory(deps.dataDirectory)}/sizes`)
+  const diskRoom = new DiskRoom({ ...deps, imports })
   const replicas = new ShardReplicas({ ...deps, diskRoom, fetcher, handOver: (...given) => handOver({ ...deps, holders }, ...given) })
   const own = new ReplicaResponder({ ...deps, replicas })
   const holders: SeriesHolders = new HiveHolders({ membership, own, peers, clock })
@@ -104,17 +106,16 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   for (const shard of deps.outdated) replicas.renew(shard)
   const receiveBrought = broughtBlocksReceiver(fetcher, deps)
   const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
-  const responder: PeerResponder = new PeerResponder({
+  const responder = new PeerResponder({
     ...deps,
     replicas,
     own,
     recordsSpooled: () => hiveLog.recordsSpooled,
     bring: (files, from) => receiveBrought(files, from).then(openBlocks),
-    exchangeImports: (...given) => repair.imports.exchange(...given),
+    exchangeImports: (...given) => imports.exchange(...given),
   })
-  const repair = new ReplicaRepair({ ...deps, replicas, own, fetcher, responder })
-  diskRoom.countImportsBy(() => repair.imports.pendingSizes())
-  const lossReports = new LossReports(deps, workers.losses, repair.imports, origins)
+  const repair = new ReplicaRepair({ ...deps, imports, replicas, own, fetcher, responder })
+  const lossReports = new LossReports(deps, workers.losses, imports, origins)
   const stops = [
     origins.watch(clock, () => void openBlocks().catch(() => {})),
     logDataLoss(deps),
