@@ -42,7 +42,7 @@ export type RuleGroupProgress = {
 type Context = RuleGroupInput &
   RuleGroupProgress & {
     /** The last slot to catch up with. */
-    levelMs: number
+    catchUpUntilMs: number
     /** The number of failed attempts to look up the previous owner's last evaluation. */
     lookups: number
     /** Whether the group has fallen behind its schedule, and has not been on time since. */
@@ -88,15 +88,15 @@ export const ruleGroup = setup({
     untilSlot: ({ context: { slotMs, intervalMs, nowMs } }) => Math.min(intervalMs, Math.max(0, slotMs + intervalMs - nowMs())),
   },
   actions: {
-    goOn: assign(({ context }, lastMs: number | null) => {
+    resumeAfterLookup: assign(({ context }, lastMs: number | null) => {
       const { slotMs, intervalMs, phaseMs, takenOverMs, evaluations } = context
       const doneMs = Math.max(lastMs ?? slotMs, evaluations > 0 ? slotMs : 0, takenOverMs! - catchUpMsMax)
-      return { levelMs: latestSlot(context), slotMs: slotBefore(doneMs, intervalMs, phaseMs) }
+      return { catchUpUntilMs: latestSlot(context), slotMs: slotBefore(doneMs, intervalMs, phaseMs) }
     }),
     fallBack: assign(({ context }) => ({ takenOverMs: context.nowMs(), lookups: 0, isBehind: true })),
     takeSlot: assign(({ context }) => {
-      const { slotMs, intervalMs, work, evaluations, levelMs } = context
-      if (slotMs < levelMs) return { slotMs: slotMs + intervalMs, evaluations: evaluations + 1 }
+      const { slotMs, intervalMs, work, evaluations, catchUpUntilMs } = context
+      if (slotMs < catchUpUntilMs) return { slotMs: slotMs + intervalMs, evaluations: evaluations + 1 }
       const latest = latestSlot(context)
       const passed = Math.round((latest - slotMs) / intervalMs)
       if (passed > 1) work.missed(passed - 1)
@@ -116,7 +116,7 @@ export const ruleGroup = setup({
     slotsHavePassed: ({ context }) =>
       context.isShared &&
       (!context.isBehind || context.work.canCatchUp) &&
-      context.slotMs >= context.levelMs &&
+      context.slotMs >= context.catchUpUntilMs &&
       latestSlot(context) - context.slotMs > context.intervalMs,
     stopping: ({ context }) => context.stopping,
   },
@@ -125,7 +125,7 @@ export const ruleGroup = setup({
   context: ({ input }) => ({
     ...input,
     slotMs: input.before?.slotMs ?? slotBefore(input.takenOverMs ?? input.nowMs(), input.intervalMs, input.phaseMs),
-    levelMs: input.takenOverMs === null ? 0 : latestSlot(input),
+    catchUpUntilMs: input.takenOverMs === null ? 0 : latestSlot(input),
     evaluations: input.before?.evaluations ?? 0,
     lookups: 0,
     isBehind: false,
@@ -140,7 +140,7 @@ export const ruleGroup = setup({
       invoke: {
         src: 'lastSlot',
         input: ({ context: { work, takenOverMs } }) => ({ work, sinceMs: takenOverMs! - catchUpMsMax }),
-        onDone: { target: 'waiting', actions: { type: 'goOn', params: ({ event }) => event.output } },
+        onDone: { target: 'waiting', actions: { type: 'resumeAfterLookup', params: ({ event }) => event.output } },
         onError: { target: 'lookingAgain', actions: assign({ lookups: ({ context }) => context.lookups + 1 }) },
       },
     },
@@ -150,7 +150,7 @@ export const ruleGroup = setup({
       after: {
         [lookupRetryMs]: [
           { guard: 'looksBack', target: 'lookingBack' },
-          { target: 'waiting', actions: { type: 'goOn', params: null } },
+          { target: 'waiting', actions: { type: 'resumeAfterLookup', params: null } },
         ],
       },
     },

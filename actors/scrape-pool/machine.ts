@@ -1,12 +1,12 @@
 // The state machine of a scrape job. It passes discovery updates and reloads to the pool (pool.ts), under the runtime's supervision.
 import { fromCallback, sendTo, setup, type AnyEventObject } from 'xstate'
 import type { TargetGroup } from '../../src/model/target-group.ts'
-import type { JobSupplies } from '../../src/scrape/supplies.ts'
+import type { JobDependencies } from '../../src/scrape/dependencies.ts'
 import type { ScrapePool } from './pool.ts'
 
 export type PoolEvent =
   | { type: 'sync'; groups: readonly TargetGroup[] }
-  | { type: 'reload'; job: JobSupplies }
+  | { type: 'reload'; job: JobDependencies }
   | { type: 'dissolve' }
   /** The `work` actor sends `paused` if a sync is unfinished. It gets `resume` after other work of the thread has run. */
   | { type: 'paused' | 'resume' }

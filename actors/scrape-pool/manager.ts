@@ -19,7 +19,7 @@ import { ScrapeMemory } from '../../src/scrape/scrape-memory.ts'
 import { BufferPool } from '../../src/scrape/buffers.ts'
 import { scrapeMetrics } from '../../src/scrape/metrics.ts'
 import type { ScrapeFeatures, ScrapeOptions } from '../../src/scrape/options.ts'
-import { jobSupplies, type FailureLog, type ScrapeSupplies } from '../../src/scrape/supplies.ts'
+import { jobDependencies, type FailureLog, type ScrapeDependencies } from '../../src/scrape/dependencies.ts'
 import type { TargetScrape } from '../../src/scrape/target-scrape.ts'
 import type { Pause, TargetAddress } from '../../protocols/bus/control.ts'
 import type { ActiveTarget, DroppedTarget, RelabelStep, TargetMetadata } from '../../protocols/bus/status.ts'
@@ -31,7 +31,7 @@ import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
 import { scrapePool } from './machine.ts'
 import { SlotSteps, SlotTimers } from '../target/slot-timers.ts'
-import { ScrapePool, type SlotSupplies } from './pool.ts'
+import { ScrapePool, type SlotDependencies } from './pool.ts'
 
 export type ScrapeManagerSetup = Readonly<{
   runtime: ActorRuntime
@@ -62,8 +62,8 @@ type Job = { options: ScrapeOptions; pool: ScrapePool; actor: ActorHandle<typeof
 
 export class ScrapeManager {
   readonly #setup: ScrapeManagerSetup
-  readonly #supplies: ScrapeSupplies
-  readonly #slotting: SlotSupplies
+  readonly #deps: ScrapeDependencies
+  readonly #slotting: SlotDependencies
   readonly #jobs = new Map<string, Job>()
   /** Jobs that were removed from the configuration, and whose series have yet to be marked stale. */
   #dissolving: Job[] = []
@@ -83,7 +83,7 @@ export class ScrapeManager {
   constructor(setup: ScrapeManagerSetup) {
     this.#setup = setup
     const { memory = new ScrapeMemory() } = setup
-    this.#supplies = {
+    this.#deps = {
       appender: setup.appender,
       clock: setup.clock,
       metrics: scrapeMetrics(setup.metrics),
@@ -123,7 +123,7 @@ export class ScrapeManager {
   }
 
   *#applySteps(jobs: readonly ScrapeOptions[]): Steps {
-    const { metrics } = this.#supplies
+    const { metrics } = this.#deps
     const names = new Set(jobs.map((job) => job.jobName))
     const removed = [...this.#jobs].filter(([name]) => !names.has(name))
     for (const [name, job] of removed) {
@@ -282,7 +282,7 @@ export class ScrapeManager {
 
   #start(options: ScrapeOptions): Job {
     const client = this.#setup.http.client(options.http, options.jobName)
-    const pool = new ScrapePool(this.#supplies, this.#jobSupplies(options, client), this.#setup.runtime, this.#slotting)
+    const pool = new ScrapePool(this.#deps, this.#jobDependencies(options, client), this.#setup.runtime, this.#slotting)
     const actor = this.#setup.runtime.start({
       id: options.jobName,
       kind: 'scrape-pool',
@@ -305,14 +305,14 @@ export class ScrapeManager {
     const client = sameClient ? oldClient : this.#setup.http.client(options.http, options.jobName)
     job.options = options
     job.client = client
-    job.actor.send({ type: 'reload', job: this.#jobSupplies(options, client) })
+    job.actor.send({ type: 'reload', job: this.#jobDependencies(options, client) })
     if (!sameClient)
       void oldClient.close().catch((thrown: unknown) => this.#setup.logger.warn({ err: messageOf(thrown) }, 'cannot close HTTP client'))
   }
 
-  #jobSupplies(options: ScrapeOptions, client: HttpClient): ReturnType<typeof jobSupplies> {
+  #jobDependencies(options: ScrapeOptions, client: HttpClient): ReturnType<typeof jobDependencies> {
     const log = options.scrapeFailureLogFile === '' ? null : (this.#failureLogs.get(options.scrapeFailureLogFile) ?? null)
-    return jobSupplies(options, client, log, this.#setup.logger.child({ component: 'scrape manager', scrape_pool: options.jobName }))
+    return jobDependencies(options, client, log, this.#setup.logger.child({ component: 'scrape manager', scrape_pool: options.jobName }))
   }
 
   #openFailureLogs(jobs: readonly ScrapeOptions[]): void {

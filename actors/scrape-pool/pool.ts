@@ -9,7 +9,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import { labelOfInterval } from '../../src/scrape/metrics.ts'
-import type { JobSupplies, ScrapeSupplies } from '../../src/scrape/supplies.ts'
+import type { JobDependencies, ScrapeDependencies } from '../../src/scrape/dependencies.ts'
 import { TargetScrape } from '../../src/scrape/target-scrape.ts'
 import { keyWithoutOptions, slotOffset, type Target } from '../../src/scrape/target.ts'
 import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
@@ -33,7 +33,7 @@ type Member = {
 }
 
 /** What all pools of a process share to decide which targets to scrape, and when. */
-export type SlotSupplies = Readonly<{
+export type SlotDependencies = Readonly<{
   timers: SlotTimers
   steps: SlotSteps
   /** Spreads the slots of targets; see offsetSeed in src/scrape/target.ts. */
@@ -57,10 +57,10 @@ const successorDelayMs = 5_000
 export const targetsPerStep = 1_000
 
 export class ScrapePool {
-  readonly #supplies: ScrapeSupplies
+  readonly #deps: ScrapeDependencies
   readonly #runtime: ActorRuntime
-  readonly #slotting: SlotSupplies
-  #job: JobSupplies
+  readonly #slotting: SlotDependencies
+  #job: JobDependencies
   /** Targets that are scraped, by their key. */
   readonly #active = new Map<string, Member>()
   /** Targets that discovery no longer reports, and whose series have not been marked stale yet. */
@@ -85,15 +85,15 @@ export class ScrapePool {
    */
   readonly #added = new WeakSet<Target>()
 
-  constructor(supplies: ScrapeSupplies, job: JobSupplies, runtime: ActorRuntime, slotting: SlotSupplies) {
-    this.#supplies = supplies
+  constructor(deps: ScrapeDependencies, job: JobDependencies, runtime: ActorRuntime, slotting: SlotDependencies) {
+    this.#deps = deps
     this.#runtime = runtime
     this.#job = job
     this.#slotting = slotting
-    supplies.metrics.poolTargetLimit.labels(job.options.jobName).set(job.options.targetLimit)
+    deps.metrics.poolTargetLimit.labels(job.options.jobName).set(job.options.targetLimit)
   }
 
-  get job(): JobSupplies {
+  get job(): JobDependencies {
     return this.#job
   }
 
@@ -101,7 +101,7 @@ export class ScrapePool {
   sync(groups: readonly TargetGroup[]): void {
     this.#groups = groups
     this.#unstarted.clear()
-    this.#syncing = { startMs: this.#syncing?.startMs ?? this.#supplies.clock.monotonicMs(), relabelled: [] }
+    this.#syncing = { startMs: this.#syncing?.startMs ?? this.#deps.clock.monotonicMs(), relabelled: [] }
     this.resume()
   }
 
@@ -125,7 +125,7 @@ export class ScrapePool {
       assert(!this.#active.has(target.key), 'a target is started twice')
       this.#active.set(target.key, this.#start(target))
     }
-    this.#supplies.metrics.poolTargets.labels(this.#job.options.jobName).set(this.#active.size)
+    this.#deps.metrics.poolTargets.labels(this.#job.options.jobName).set(this.#active.size)
   }
 
   #relabelSome(relabelled: RelabelledGroup[]): void {
@@ -147,7 +147,7 @@ export class ScrapePool {
   }
 
   #apply(relabelled: readonly RelabelledGroup[], startMs: number): void {
-    const { metrics, clock } = this.#supplies
+    const { metrics, clock } = this.#deps
     const { options } = this.#job
     const { share, steps } = this.#slotting
     const previous = this.#relabelled
@@ -185,8 +185,8 @@ export class ScrapePool {
   }
 
   /** Applies another configuration. Targets that it does not change keep their slots and series. */
-  reload(job: JobSupplies): void {
-    const { metrics, clock } = this.#supplies
+  reload(job: JobDependencies): void {
+    const { metrics, clock } = this.#deps
     const startMs = clock.monotonicMs()
     metrics.poolReloads.inc()
     this.#job = job
@@ -218,7 +218,7 @@ export class ScrapePool {
   }
 
   #removeMetrics(): void {
-    const { metrics } = this.#supplies
+    const { metrics } = this.#deps
     const { jobName } = this.#job.options
     for (const gauge of [metrics.poolTargetLimit, metrics.poolTargets, metrics.poolSymbols]) gauge.remove(jobName)
     for (const counter of [metrics.poolSyncs, metrics.syncFailed]) counter.remove(jobName)
@@ -386,7 +386,7 @@ export class ScrapePool {
   }
 
   #start(target: Target): Member {
-    const scrape = new TargetScrape(this.#supplies, this.#job, target)
+    const scrape = new TargetScrape(this.#deps, this.#job, target)
     scrape.forceError(this.#limitError)
     const member: Omit<Member, 'actor'> & Partial<Member> = { scrape, ended: new Cancel(), present: true, item: null }
     const work = {
@@ -436,7 +436,7 @@ export class ScrapePool {
     const { target } = member.scrape
     member.ended.cancel()
     member.ended = new Cancel()
-    const scrape = new TargetScrape(this.#supplies, this.#job, target)
+    const scrape = new TargetScrape(this.#deps, this.#job, target)
     scrape.forceError(this.#limitError)
     scrape.health = 'down'
     scrape.lastError = `BUG: ${messageOf(thrown).replace(/^BUG: /, '')}; scraping starts again`
@@ -474,7 +474,7 @@ export class ScrapePool {
     const { targetLimit } = this.#job.options
     let error = ''
     if (targetLimit > 0 && count > targetLimit) {
-      this.#supplies.metrics.exceededTargetLimit.inc()
+      this.#deps.metrics.exceededTargetLimit.inc()
       error = `target_limit exceeded (number of targets: ${count}, limit: ${targetLimit})`
     }
     this.#limitError = error

@@ -4,7 +4,7 @@ import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts
 import type { Labels } from '../../src/model/labels.ts'
 import { isLoopbackUrl } from '../../src/model/net/url.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
-import type { JobSupplies } from '../../src/scrape/supplies.ts'
+import type { JobDependencies } from '../../src/scrape/dependencies.ts'
 import { discoveredLabels, populateGroup, populateTarget, type Target } from '../../src/scrape/target.ts'
 
 /** `index`: its position in the group. `target` is null while another node owns it. */
@@ -13,7 +13,7 @@ type SharedTarget = { readonly index: number; readonly item: WorkItem; target: T
 const none: readonly never[] = []
 
 export class RelabelledGroup {
-  readonly #job: JobSupplies
+  readonly #job: JobDependencies
   readonly #group: TargetGroup
   /** Empty on a standalone server. */
   readonly #shared: readonly SharedTarget[]
@@ -26,7 +26,7 @@ export class RelabelledGroup {
   /** The assignment of work by which the targets were last divided; null if they have not been. */
   #assignment: number | null = null
 
-  constructor(job: JobSupplies, group: TargetGroup, isShared: boolean) {
+  constructor(job: JobDependencies, group: TargetGroup, isShared: boolean) {
     this.#job = job
     this.#group = group
     const own: Target[] = []

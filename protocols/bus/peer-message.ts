@@ -25,7 +25,7 @@ export type ReadOptions = Readonly<{
   /** `offsets` cover all acknowledged records, so a follower may respond as soon as it has reached them. */
   isIndexed?: boolean
   /** This is the last attempt: the node waits longer, and responds even if it is partitioned from NATS. */
-  isPatient: boolean
+  isLastAttempt: boolean
   /** A partial replica may respond, because no in-sync replica does. */
   isPartial?: boolean
   /** The replicas may respond in spite of these losses, because the caller warns of them. */
@@ -33,11 +33,13 @@ export type ReadOptions = Readonly<{
 }>
 
 /** Runs a storage operation, such as part of a query, on some shards. src/storage/shared/operations.ts declares the operations. */
-export type OperationRequest = ReadOptions &
+export type OperationRequest = Omit<ReadOptions, 'isLastAttempt'> &
   Readonly<{
     kind: 'ask'
     operation: string
     question: unknown
+    /** The name of `isLastAttempt` on the wire. */
+    isPatient: boolean
     /** The query that this operation belongs to: whether a rule runs it, and when it arrived. Decides who gets memory first. */
     query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
   }>

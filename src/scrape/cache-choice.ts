@@ -8,7 +8,7 @@ import type { ScrapeFeatures, ScrapeOptions } from './options.ts'
 import { SampleLabels } from './sample-labels.ts'
 import type { SeriesCache } from './series-cache.ts'
 import type { Target } from './target.ts'
-import type { JobSupplies, ScrapeSupplies } from './supplies.ts'
+import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
 
 export type CacheKind = 'layout' | 'keyed' | 'protobuf' | 'openmetrics2'
 
@@ -51,7 +51,12 @@ export function cacheRulesText(kind: CacheKind, target: Target, options: ScrapeO
   ])
 }
 
-export function newCache(kind: CacheKind, target: Target, job: JobSupplies, { appender, features, metrics }: ScrapeSupplies): SeriesCache {
+export function newCache(
+  kind: CacheKind,
+  target: Target,
+  job: JobDependencies,
+  { appender, features, metrics }: ScrapeDependencies,
+): SeriesCache {
   const { options, sampleRelabeling } = job
   const labels = new SampleLabels(
     target.labels,

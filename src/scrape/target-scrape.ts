@@ -26,7 +26,7 @@ import { sampleLimitError, ScrapeMemory, type BodyWatch } from './scrape-memory.
 import type { FamilyMetadata, MetadataSize, ScrapeCounts, SeriesCache } from './series-cache.ts'
 import { SeriesIdentities } from './series-identities.ts'
 import { statusText } from './status-text.ts'
-import type { JobSupplies, ScrapeSupplies } from './supplies.ts'
+import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
 import { TargetLimits } from './target-limits.ts'
 import type { Target } from './target.ts'
 
@@ -44,8 +44,8 @@ export type TargetHealth = 'up' | 'down' | 'unknown'
 export type ScrapeOutcome = Readonly<{ ok: boolean; durationMs: number; error: string }>
 
 export class TargetScrape {
-  readonly #supplies: ScrapeSupplies
-  #job: JobSupplies
+  readonly #deps: ScrapeDependencies
+  #job: JobDependencies
   #target: Target
   #headers: Readonly<Record<string, string>>
   #cache: SeriesCache
@@ -82,14 +82,14 @@ export class TargetScrape {
   /** Counts of the scrape under way. */
   readonly #counts: ScrapeCounts = { scraped: 0, kept: 0, added: 0, duplicates: 0, outOfBounds: 0 }
 
-  constructor(supplies: ScrapeSupplies, job: JobSupplies, target: Target) {
-    this.#supplies = supplies
+  constructor(deps: ScrapeDependencies, job: JobDependencies, target: Target) {
+    this.#deps = deps
     this.#job = job
     this.#target = target
-    this.#identities = SeriesIdentities.of(supplies.appender, supplies.buffers.hashSeed)
-    this.#reports = new ReportSeries(supplies.appender)
-    this.#limits = new TargetLimits(supplies.memory ?? new ScrapeMemory())
-    this.#headers = requestHeaders(job.options, target, supplies)
+    this.#identities = SeriesIdentities.of(deps.appender, deps.buffers.hashSeed)
+    this.#reports = new ReportSeries(deps.appender)
+    this.#limits = new TargetLimits(deps.memory ?? new ScrapeMemory())
+    this.#headers = requestHeaders(job.options, target, deps)
     this.#cacheRules = cacheRulesText('layout', this.#target, this.#job.options)
     this.#cache = this.#newCache('layout')
   }
@@ -103,10 +103,10 @@ export class TargetScrape {
   }
 
   /** Takes another configuration of the job, or newly discovered labels of the same target. Known series go on without a gap. */
-  reconfigure(job: JobSupplies, target: Target): void {
+  reconfigure(job: JobDependencies, target: Target): void {
     this.#job = job
     this.#target = target
-    this.#headers = requestHeaders(job.options, target, this.#supplies)
+    this.#headers = requestHeaders(job.options, target, this.#deps)
     // A response that is being read is finished with the rules that were valid when it began
     if (this.#slow === null) this.#followRules()
   }
@@ -129,7 +129,7 @@ export class TargetScrape {
    * @param signal ends the request early: then nothing is written at all.
    */
   async scrape(slotMs: number, signal?: Cancellation): Promise<ScrapeOutcome> {
-    const { clock, metrics, bodies, buffers } = this.#supplies
+    const { clock, metrics, bodies, buffers } = this.#deps
     const startMs = clock.monotonicMs()
     const sampleMs = this.#sampleTime(slotMs)
     this.#observeInterval(startMs)
@@ -188,20 +188,20 @@ export class TargetScrape {
 
   /** Not while a batch is being filled or appended, because it has their handles. */
   #forgetRefused(): void {
-    if (this.#slow !== null || this.#isEnding || !this.#limits.shouldForget(this.#supplies.clock.monotonicMs())) return
+    if (this.#slow !== null || this.#isEnding || !this.#limits.shouldForget(this.#deps.clock.monotonicMs())) return
     this.#cache.forgetRefused()
     this.#limits.forget()
   }
 
   #sampleTime(slotMs: number): number {
-    const { clock, features } = this.#supplies
+    const { clock, features } = this.#deps
     if (features.timestampToleranceMs === Infinity) return slotMs
     const nowMs = clock.nowMs()
     return Math.abs(nowMs - slotMs) <= Math.min(features.timestampToleranceMs, this.#target.intervalMs / 100) ? slotMs : nowMs
   }
 
   async #storeSlowly(steps: Steps<string>): Promise<Readonly<{ value: string }> | null> {
-    const { buffers, clock } = this.#supplies
+    const { buffers, clock } = this.#deps
     this.#slow = steps
     const goesOn = (): boolean => {
       noteWork('scrape', this.#target.url)
@@ -218,7 +218,7 @@ export class TargetScrape {
   /** Ends all series at this time, because the target is gone or paused. Nothing is written if they have ended already. */
   async end(timeMs: number): Promise<void> {
     if (this.#released) return
-    const { buffers, appender } = this.#supplies
+    const { buffers, appender } = this.#deps
     const taken = buffers.take()
     const { batch } = taken
     batch.begin(timeMs)
@@ -230,7 +230,7 @@ export class TargetScrape {
       // Another target may have continued the series meanwhile
       const markers = { ...batch.batch(), origin: origin.synthetic }
       if (batch.length > 0 || batch.histograms.length > 0)
-        await takeSlices(appendSteps(appender, markers, appends), this.#supplies.clock, () => !this.#released)
+        await takeSlices(appendSteps(appender, markers, appends), this.#deps.clock, () => !this.#released)
       await Promise.all(appends)
     } catch (thrown) {
       this.#job.logger.warn({ target: this.#target.url, err: messageOf(thrown) }, 'Stale append failed')
@@ -292,7 +292,7 @@ export class TargetScrape {
   #formatOf(contentType: string): ExpositionFormat {
     const fallback = this.#job.options.fallbackScrapeProtocol
     if (contentType !== this.#format?.contentType || fallback !== this.#format.fallback)
-      this.#format = { contentType, fallback, format: formatOf(contentType, fallback, this.#supplies.features.openMetrics2) }
+      this.#format = { contentType, fallback, format: formatOf(contentType, fallback, this.#deps.features.openMetrics2) }
     return this.#format.format
   }
 
@@ -309,7 +309,7 @@ export class TargetScrape {
         if (error === '') yield* this.#appendMarkers(buffers)
         return error
       }
-      const durationMs = this.#supplies.clock.monotonicMs() - startMs
+      const durationMs = this.#deps.clock.monotonicMs() - startMs
       this.health = error === '' ? 'up' : 'down'
       this.lastError = error || this.#limits.refusal
       this.lastScrapeMs = slotMs
@@ -330,7 +330,7 @@ export class TargetScrape {
 
   /** Fills the batch from the response. @returns why the scrape failed, or ''. */
   *#ingest({ slotMs, response, fetchError, watch }: Fetched, buffers: ScrapeBuffers): Steps<string> {
-    const { clock, metrics } = this.#supplies
+    const { clock, metrics } = this.#deps
     const { batch, starts } = buffers
     const counts = this.#counts
     counts.scraped = counts.kept = counts.added = counts.duplicates = counts.outOfBounds = 0
@@ -344,9 +344,9 @@ export class TargetScrape {
     }
     try {
       // New series cost the storage far more than samples, so a flood would keep it from catching up
-      if (this.#limits.isFlooding) this.#supplies.appender.admit?.()
+      if (this.#limits.isFlooding) this.#deps.appender.admit?.()
       const format = this.#formatOf(response.headers['content-type'] ?? '')
-      const kind = cacheKindFor(format, this.#target, this.#supplies.features)
+      const kind = cacheKindFor(format, this.#target, this.#deps.features)
       if (kind !== this.#cacheKind) this.#replaceCache(kind)
       yield* this.#cache.ingest(response.body, format, buffers, clock.nowMs(), counts, watch.keyedSeriesMax)
       this.#limits.read(counts)
@@ -372,7 +372,7 @@ export class TargetScrape {
   }
 
   *#append({ batch, starts }: ScrapeBuffers, watchedBytes: number): Steps {
-    const { appender } = this.#supplies
+    const { appender } = this.#deps
     const { logger } = this.#job
     // Samples at start times come first, because they are older.
     // The storage may refuse them although nothing is wrong, so refusals are not counted
@@ -392,7 +392,7 @@ export class TargetScrape {
       (result) => {
         this.#count(isMoving ? { ...result, outOfOrder: 0, duplicate: 0 } : result, { duplicates, outOfBounds })
         if (this.#released) return
-        this.#limits.appended(result, watchedBytes, this.#supplies.clock.monotonicMs())
+        this.#limits.appended(result, watchedBytes, this.#deps.clock.monotonicMs())
         if (this.health === 'up') this.lastError = this.#limits.refusal
         this.#forgetRefused()
       },
@@ -404,7 +404,7 @@ export class TargetScrape {
   }
 
   #count(result: AppendResult | null, counts: Pick<ScrapeCounts, 'duplicates' | 'outOfBounds'>): void {
-    const { metrics } = this.#supplies
+    const { metrics } = this.#deps
     const { logger } = this.#job
     const target = this.#target.url
     const outOfOrder = (result?.outOfOrder ?? 0) + (result?.tooOld ?? 0)
@@ -432,7 +432,7 @@ export class TargetScrape {
   #observeInterval(startMs: number): void {
     if (this.#lastStartMs >= 0) {
       const seconds = (startMs - this.#lastStartMs) / 1000
-      const { lengths, lengthHistogram } = this.#supplies.metrics.interval(this.#target.intervalMs)
+      const { lengths, lengthHistogram } = this.#deps.metrics.interval(this.#target.intervalMs)
       lengths.observe(seconds)
       lengthHistogram.observe(seconds)
     }
@@ -447,7 +447,7 @@ export class TargetScrape {
   }
 
   #newCache(kind: CacheKind): SeriesCache {
-    return newCache(kind, this.#target, this.#job, { ...this.#supplies, appender: this.#identities.appender })
+    return newCache(kind, this.#target, this.#job, { ...this.#deps, appender: this.#identities.appender })
   }
 }
 

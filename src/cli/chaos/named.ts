@@ -87,5 +87,5 @@ export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }:
   process.off('exit', resumeAll)
   for (const client of clients) void client.stop()
   const about = `processes ${pids.join(', ')} ${isKilled ? 'are killed' : 'stand still'}, one after the other`
-  return { name: 'named', about, startMs: timeline.startMs, endMs: Date.now(), happenings: timeline.happenings, figures, broken, kept: '' }
+  return { name: 'named', about, startMs: timeline.startMs, endMs: Date.now(), events: timeline.events, figures, broken, kept: '' }
 }

@@ -1,7 +1,7 @@
 // Writes the report as a single HTML page: figures, and a timeline of the events in each scenario.
 import { cells, titles } from './report.ts'
 import type { Result } from './scenario.ts'
-import type { Happening } from './timeline.ts'
+import type { TimelineEvent } from './timeline.ts'
 
 const escaped: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' }
 const html = (text: string): string => text.replace(/[&<>"]/g, (letter) => escaped[letter]!)
@@ -49,8 +49,8 @@ function section(result: Result): string {
 }
 
 /** Each program, host and person has a lane. Faults and gaps are bars, notifications are dots. Each shows its text under the mouse. */
-function timeline({ happenings, startMs, endMs }: Result): string {
-  const lanes = [...new Set(happenings.map(({ lane }) => lane))].sort((a, b) => order(a) - order(b) || a.localeCompare(b))
+function timeline({ events, startMs, endMs }: Result): string {
+  const lanes = [...new Set(events.map(({ lane }) => lane))].sort((a, b) => order(a) - order(b) || a.localeCompare(b))
   const scale = (width - labelWidth) / Math.max(1, endMs - startMs)
   const x = (atMs: number): number => labelWidth + Math.max(0, atMs - startMs) * scale
   const height = (lanes.length + 1) * laneHeight
@@ -63,11 +63,11 @@ function timeline({ happenings, startMs, endMs }: Result): string {
     )
   }
   const labels = lanes.map((lane, i) => `<text x="0" y="${i * laneHeight + 15}">${html(lane)}</text>`)
-  const marks = happenings.map((happening) => mark(happening, lanes.indexOf(happening.lane) * laneHeight, x, endMs))
+  const marks = events.map((event) => mark(event, lanes.indexOf(event.lane) * laneHeight, x, endMs))
   return `<svg viewBox="0 0 ${width} ${height}" role="img" aria-label="what happened when">${[...grid, ...labels, ...marks].join('')}</svg>`
 }
 
-function mark({ lane, text, atMs, untilMs }: Happening, top: number, x: (atMs: number) => number, endMs: number): string {
+function mark({ lane, text, atMs, untilMs }: TimelineEvent, top: number, x: (atMs: number) => number, endMs: number): string {
   const title = `<title>${html(`${lane} ${text}`)}</title>`
   const from = x(atMs)
   if (untilMs === atMs) return `<circle cx="${from.toFixed(1)}" cy="${top + 11}" r="5" fill="var(--note)">${title}</circle>`

@@ -9,7 +9,7 @@ import { checkPages, checkSamples, checkSlots, judge, usualLimits, type Figures,
 import { hostNames } from './hosts.ts'
 import { Installation, type Needs } from './installation.ts'
 import { values } from './node-api.ts'
-import { Timeline, type Happening } from './timeline.ts'
+import { Timeline, type TimelineEvent } from './timeline.ts'
 
 export type Scenario = Readonly<{
   name: string
@@ -28,7 +28,7 @@ export type Result = Readonly<{
   about: string
   startMs: number
   endMs: number
-  happenings: readonly Happening[]
+  events: readonly TimelineEvent[]
   /** The figures that could be measured. */
   figures: Partial<Figures> | null
   /** Broken promises, with the evidence. */
@@ -125,7 +125,7 @@ export async function runScenario(
     about,
     startMs: timeline.startMs,
     endMs: Date.now(),
-    happenings: timeline.happenings,
+    events: timeline.events,
     figures,
     broken,
     kept: isKept ? installation!.directory : '',

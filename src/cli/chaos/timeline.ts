@@ -1,11 +1,11 @@
 // Records the events of a scenario with their times, for the report and its HTML page.
 
 /** `untilMs` is null while the event lasts. */
-export type Happening = { readonly lane: string; readonly text: string; readonly atMs: number; untilMs: number | null }
+export type TimelineEvent = { readonly lane: string; readonly text: string; readonly atMs: number; untilMs: number | null }
 
 export class Timeline {
   readonly startMs = Date.now()
-  readonly happenings: Happening[] = []
+  readonly events: TimelineEvent[] = []
   readonly #onLine: (line: string) => void
 
   constructor(onLine: (line: string) => void = () => {}) {
@@ -14,19 +14,19 @@ export class Timeline {
 
   /** Begins an event that lasts. @returns a function that ends it. */
   begin(lane: string, text: string): () => void {
-    const happening: Happening = { lane, text, atMs: Date.now(), untilMs: null }
-    this.happenings.push(happening)
+    const event: TimelineEvent = { lane, text, atMs: Date.now(), untilMs: null }
+    this.events.push(event)
     this.#onLine(`${this.#seconds()}  ${lane} ${text}`)
     return () => {
-      if (happening.untilMs !== null) return
-      happening.untilMs = Date.now()
+      if (event.untilMs !== null) return
+      event.untilMs = Date.now()
       this.#onLine(`${this.#seconds()}  ${lane} ${text}: over`)
     }
   }
 
   /** Records an event without duration, or one whose times are known. */
   note(lane: string, text: string, atMs = Date.now(), untilMs = atMs): void {
-    this.happenings.push({ lane, text, atMs, untilMs })
+    this.events.push({ lane, text, atMs, untilMs })
   }
 
   /** Records something that should not happen. */

@@ -70,7 +70,7 @@ export async function collectedBlocks({
   peers,
   own,
 }: Pick<WindowCollectorDependencies, 'membership' | 'peers' | 'own'>): Promise<BlockLists> {
-  const about = { total: membership.table.rows.length, isLookedUp: true, isPatient: false }
+  const about = { total: membership.table.rows.length, isLookedUp: true, isLastAttempt: false }
   const done = new Cancel()
   const lists = Array.from(sharesOf(membership, Infinity), async ([node, shards]) => {
     if (shards.length === 0) return []

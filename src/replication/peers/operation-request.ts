@@ -4,6 +4,15 @@ import type { RespondedBy } from '../../../protocols/bus/peer-responses.ts'
 import type { Operation } from '../../storage/shared/operations.ts'
 
 export function operationRequest<Q, A>(operation: Operation<Q, A>, question: NoInfer<Q>, options: ReadOptions) {
-  const request: OperationRequest = { kind: 'ask', operation: operation.name, question, ...options }
+  const { isLastAttempt, isPartial, accepted, ...others } = options
+  const request: OperationRequest = {
+    kind: 'ask',
+    operation: operation.name,
+    question,
+    ...others,
+    isPatient: isLastAttempt,
+    ...(isPartial !== undefined && { isPartial }),
+    ...(accepted !== undefined && { accepted }),
+  }
   return request as OperationRequest & RespondedBy<A>
 }

@@ -165,8 +165,9 @@ export class PeerResponder {
       timeoutMs: memoryWaitMs,
       advice: 'select fewer series, use a larger step or a shorter range',
     }
+    const options = { ...request, isLastAttempt: request.isPatient }
     return workers.queryMemory.run(demand, async (reservation) => {
-      const responses = await reservation.handOver(() => own.request(operation, request.question, request, reservation))
+      const responses = await reservation.handOver(() => own.request(operation, request.question, options, reservation))
       // Reserve three times the size: for the responses, for their encoded message, and for the buffers that the encoder outgrows.
       const bytes = copiedBytes(responses)
       reservation.reserve(3 * bytes)
@@ -195,7 +196,7 @@ export class PeerResponder {
     // Without a directory, because the disk may be full
     if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
     return this.#newTransfer(async (directory) => {
-      const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isPatient: false }
+      const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isLastAttempt: false }
       await own.request(operations.writeWindow, { directory, startMs, endMs }, about)
       return transferredFiles(disk, directory)
     })
@@ -204,7 +205,7 @@ export class PeerResponder {
   /** Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks them. */
   async extract({ shard, total, offset, span, key }: ExtractRequest): Promise<ExtractResponse> {
     const { own, workers, disk, membership } = this.#deps
-    const caughtUp = { isLookedUp: true, isPatient: false }
+    const caughtUp = { isLookedUp: true, isLastAttempt: false }
     let lacking: readonly TimeSpan[] = []
     const transfer = await this.#newTransfer(async (directory) => {
       const extraction = { shard, modulus: modulusOf(shard, total), span, directory }

@@ -365,7 +365,7 @@ export class HiveHolders implements SeriesHolders {
       offsets,
       isLookedUp,
       isIndexed: index !== undefined,
-      isPatient: view !== null,
+      isLastAttempt: view !== null,
       isPartial: partial !== undefined,
       ...(accepted !== undefined && { accepted }),
     }

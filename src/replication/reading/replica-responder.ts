@@ -1,7 +1,7 @@
 // Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the replica has applied
 // every record that the query must see: up to the offset that the caller names and, if the replica may lack acked records, up to the end of
 // the log, which it fetches from NATS. If it cannot ensure that, it throws UNAVAILABLE, and the caller (hive-holders.ts) tries another
-// replica. When all have failed, the caller makes a last attempt (`isPatient`), which waits longer and is served even without NATS.
+// replica. When all have failed, the caller makes a last attempt (`isLastAttempt`), which waits longer and is served even without NATS.
 //
 // The public methods are described at `OwnReplicas` in hive-holders.ts.
 import { encodeTable, firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
@@ -38,7 +38,7 @@ export type ReplicaResponderDependencies = Readonly<{
 /** How long a query waits for a replica to apply records or to finish a split. */
 const appliedWaitMs = 2_000
 /** The same wait in the caller's last attempt, unless this node is partitioned. */
-const patientWaitMs = 10_000
+const lastAttemptWaitMs = 10_000
 /** If a replica lags the known end of its log by more records than this, a query waits for it to catch up, except in the last attempt. */
 const behindMax = 20
 const appliedPollMs = 5
@@ -85,18 +85,18 @@ export class ReplicaResponder implements OwnReplicas {
   async request<Q, A>(
     operation: Operation<Q, A>,
     request: Q,
-    { shards, total, offsets, isLookedUp, isPatient, isIndexed = false, isPartial = false, accepted = [] }: ReadOptions,
+    { shards, total, offsets, isLookedUp, isLastAttempt, isIndexed = false, isPartial = false, accepted = [] }: ReadOptions,
     signal?: Cancellation,
   ): Promise<A[]> {
     const { replicas, workers, membership, log } = this.#deps
     const { isPartitioned } = membership
     // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
-    if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
+    if (isPartitioned && !isLastAttempt) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
     const isSplitting = (): boolean => shards.some((shard) => replicas.isSplitting(shard))
     const isSwitching = (): boolean => shards.some((shard) => replicas.isSwitching(shard))
-    const waitMs = isPatient && !isPartitioned ? patientWaitMs : appliedWaitMs
+    const waitMs = isLastAttempt && !isPartitioned ? lastAttemptWaitMs : appliedWaitMs
     if (isSplitting()) await this.#waitWhile(isSplitting, waitMs)
-    if (isPatient && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
+    if (isLastAttempt && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.sendDeferred(shards)
@@ -107,12 +107,12 @@ export class ReplicaResponder implements OwnReplicas {
         if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, { shard })
         // The log was lost, and this node has yet to find where the replica continues. Other nodes may already write to a new log.
-        if (!isPatient && !workers.isFollowing(shard))
+        if (!isLastAttempt && !workers.isFollowing(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
         const end = log.end(shard)
-        const isBehind = !isPatient && end - received[i]! > behindMax
-        const needsEnd = isLookedUp || (!isPatient && !isIndexed && this.#mayLack(shard))
-        const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isPatient) : 0, isBehind ? end : 0)
+        const isBehind = !isLastAttempt && end - received[i]! > behindMax
+        const needsEnd = isLookedUp || (!isLastAttempt && !isIndexed && this.#mayLack(shard))
+        const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isLastAttempt) : 0, isBehind ? end : 0)
         await this.#untilApplied(shard, offset, waitMs)
       }),
     )
@@ -199,12 +199,12 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /** Fetches the end of a shard's log. If that fails, it throws so that another replica is tried, or returns 0 in the last attempt. */
-  async #endOf(shard: ShardId, isPatient: boolean): Promise<number> {
+  async #endOf(shard: ShardId, isLastAttempt: boolean): Promise<number> {
     const { hiveLog } = this.#deps
     try {
       return await hiveLog.endOf(shard)
     } catch (thrown) {
-      if (!isPatient) throw thrown
+      if (!isLastAttempt) throw thrown
       return 0
     }
   }

@@ -66,7 +66,7 @@ export class ReplicaComparison {
     const { membership, workers, own, peers } = this.#deps
     const { shard } = request
     const offsets = [workers.appliedTo(shard)]
-    const about = { shards: [shard], total: totalOf(membership.table), offsets, isLookedUp: true, isPatient: false }
+    const about = { shards: [shard], total: totalOf(membership.table), offsets, isLookedUp: true, isLastAttempt: false }
     const responses = await (node === membership.number
       ? own.request(operation, request, about)
       : peers.request(node, operationRequest(operation, request, about), longDeadlineMs))

@@ -288,7 +288,7 @@ export class ShardReplicas {
     const { end } = await hiveLog.refresh(shard)
     // NATS reports a lost log as empty, so the local replica may be further ahead.
     const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
-    const about = { shards: [shard], total: totalOf(membership.table), offsets: [offset], isLookedUp: false, isPatient: false }
+    const about = { shards: [shard], total: totalOf(membership.table), offsets: [offset], isLookedUp: false, isLastAttempt: false }
     for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
       const request = operationRequest(operations.status, null, about)
       const response = await peers.request(node, request, requestDeadlineMs).catch(() => null)

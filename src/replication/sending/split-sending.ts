@@ -84,7 +84,7 @@ export class SplitSending {
       const splitMs = other > shard && parentOf(child) === shard ? splitLogOf(rows[child]!)?.splitMs : undefined
       if (splitMs === undefined || splitMs + overlapMs < range.startMs) return []
       const question = { ...range, endMs: Math.min(range.endMs, splitMs + overlapMs) }
-      const about = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isPatient: true }
+      const about = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isLastAttempt: true }
       const message = operationRequest(operations.samples, question, about)
       return (await request(leaderOf(membership, other), message, longDeadlineMs)).flat()
     }

@@ -327,7 +327,7 @@ export class MemberStorage implements HivePart {
   async catchUp(): Promise<void> {
     const { table, number } = this.#deps.membership
     const shards = table.rows.flatMap(({ ready }, shard) => (ready.includes(number) ? [shard] : []))
-    const about = { shards, total: totalOf(table), offsets: shards.map(() => 0), isLookedUp: true, isPatient: true }
+    const about = { shards, total: totalOf(table), offsets: shards.map(() => 0), isLookedUp: true, isLastAttempt: true }
     await this.#parts!.responder.respond(operationRequest(operations.lacking, null, about), new Cancel())
   }
 

@@ -2,7 +2,7 @@
 import { alertTimeText } from '../../notifier/payload.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { OpenLineFile } from '../../ports/line-file.ts'
-import type { FailureLog } from '../../scrape/supplies.ts'
+import type { FailureLog } from '../../scrape/dependencies.ts'
 
 /** Opens such files. Lines that cannot be written are counted in the program's own log. */
 export function failureLogs(open: OpenLineFile, logger: Logger): (path: string) => FailureLog & { close(): void } {

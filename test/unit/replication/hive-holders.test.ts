@@ -36,10 +36,10 @@ function hive({
   const clock = simulatedClock(nowMs)
   const world = { dead: new Set(dead), unreached: new Set([...dead, ...unreached]), failing: new Set(failing), cutOff: new Set(cutOff) }
   const asked = []
-  const ask = (node, name, { shards, isLookedUp, isPatient, isPartial }) => {
+  const ask = (node, name, { shards, isLookedUp, isPatient, isLastAttempt = isPatient, isPartial }) => {
     if (name === operations.lacking.name) return [shards.map((shard) => [shard, lacking])]
-    asked.push(`${node}:${shards}${isLookedUp ? '?' : ''}${isPatient ? '!' : ''}${isPartial ? '~' : ''}`)
-    const mayMissWrites = (world.cutOff.has(node) || shards.some((shard) => logLost.includes(shard))) && !isPatient
+    asked.push(`${node}:${shards}${isLookedUp ? '?' : ''}${isLastAttempt ? '!' : ''}${isPartial ? '~' : ''}`)
+    const mayMissWrites = (world.cutOff.has(node) || shards.some((shard) => logLost.includes(shard))) && !isLastAttempt
     if (!mayMissWrites && !world.failing.has(node) && !world.unreached.has(node)) return shards.map((shard) => `${shard} of ${node}`)
     throw new PromhiveError('UNAVAILABLE', `node ${node} is away`, world.unreached.has(node) ? { node } : {})
   }

@@ -130,7 +130,7 @@ it('gives no answer that lacks a replica which was dropped meanwhile', async () 
   const { clock, membership, ...parts } = node([{ ready: [1, 2], learning: [] }], [1])
   const answers = new ReplicaResponder({ clock, membership, ...parts })
   const ask = () => {
-    const answer = answers.request({}, null, { shards: [0], offsets: [5], isLookedUp: false, isPatient: false })
+    const answer = answers.request({}, null, { shards: [0], offsets: [5], isLookedUp: false, isLastAttempt: false })
     answer.catch(() => {})
     return answer
   }
@@ -159,7 +159,7 @@ it.each([
   const endOf = () => Promise.reject(new Error('refuses'))
   Object.assign(parts.hiveLog, { sureMs, endOf, confirmed: { completeMs: () => clock.monotonicMs() - completeMs } })
   const answers = new ReplicaResponder({ clock, membership, ...parts })
-  const outcome = answers.request({}, null, { shards: [0], offsets: [5], isLookedUp: false, isPatient: false }).then(
+  const outcome = answers.request({}, null, { shards: [0], offsets: [5], isLookedUp: false, isLastAttempt: false }).then(
     () => 'answers',
     ({ message }) => message,
   )

@@ -8,7 +8,7 @@ import { compileRelabel } from '../../../src/relabel/relabel.ts'
 import { BufferPool } from '../../../src/scrape/buffers.ts'
 import { scrapeMetrics } from '../../../src/scrape/metrics.ts'
 import { type ScrapeFeatures, type ScrapeOptions } from '../../../src/scrape/options.ts'
-import { jobSupplies } from '../../../src/scrape/supplies.ts'
+import { jobDependencies } from '../../../src/scrape/dependencies.ts'
 import { TargetScrape } from '../../../src/scrape/target-scrape.ts'
 import { populateTarget } from '../../../src/scrape/target.ts'
 import { defaultScrapeFeatures, defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
@@ -42,7 +42,7 @@ class Rig {
     }
     const populated = populateTarget(options, compileRelabel([]), ['__address__', 'h'], [])
     if (!('target' in populated)) throw new Error('no target')
-    const supplies = {
+    const deps = {
       appender: this.appender,
       clock: new VirtualClock(1_000_000),
       metrics: scrapeMetrics(this.registry),
@@ -51,7 +51,7 @@ class Rig {
       bodies: new BodyMemory(),
       userAgent: 'x',
     }
-    this.scrape = new TargetScrape(supplies, jobSupplies(options, client, null, silentLogger), populated.target)
+    this.scrape = new TargetScrape(deps, jobDependencies(options, client, null, silentLogger), populated.target)
   }
   /** @returns samples of all batches of this scrape but report series, and the error. */
   async take(

@@ -7,7 +7,7 @@ import { compileRelabel } from '../../../src/relabel/relabel.ts'
 import { BufferPool } from '../../../src/scrape/buffers.ts'
 import { scrapeMetrics } from '../../../src/scrape/metrics.ts'
 import { populateTarget } from '../../../src/scrape/target.ts'
-import { jobSupplies } from '../../../src/scrape/supplies.ts'
+import { jobDependencies } from '../../../src/scrape/dependencies.ts'
 import { TargetScrape } from '../../../src/scrape/target-scrape.ts'
 import { failureLogs } from '../../../src/server/prometheus/failure-log.ts'
 import { defaultScrapeFeatures, defaultScrapeOptions } from '../../support/default-options.ts'
@@ -24,7 +24,7 @@ it.each([
 ])('%s', async (_, timestampToleranceMs, lateMs, expected) => {
   const appender = new MemoryAppender()
   const clock = { nowMs: () => slotMs + lateMs, monotonicMs: () => 5, sleep: async () => {}, after: () => ({ cancel: () => {} }) }
-  const supplies = {
+  const deps = {
     appender, clock, metrics: scrapeMetrics(new MetricsRegistry()), buffers: new BufferPool(), bodies: new BodyMemory(), userAgent: 'x',
     features: { ...defaultScrapeFeatures, timestampToleranceMs },
   } // prettier-ignore
@@ -32,7 +32,7 @@ it.each([
   const client = { request: async () => answer, close: async () => {} }
   const options = { ...defaultScrapeOptions, jobName: 'j', intervalMs: 15_000 }
   const { target } = populateTarget(options, compileRelabel([]), ['__address__', 'h'], [])
-  await new TargetScrape(supplies, jobSupplies(options, client, null, silentLogger), target).scrape(slotMs)
+  await new TargetScrape(deps, jobDependencies(options, client, null, silentLogger), target).scrape(slotMs)
   expect(new Set(appender.batches.flat().map(({ timeMs }) => timeMs))).toEqual(new Set([expected]))
 })
 

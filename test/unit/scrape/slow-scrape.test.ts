@@ -7,7 +7,7 @@ import { compileRelabel } from '../../../src/relabel/relabel.ts'
 import { BufferPool } from '../../../src/scrape/buffers.ts'
 import { scrapeMetrics } from '../../../src/scrape/metrics.ts'
 import { populateTarget } from '../../../src/scrape/target.ts'
-import { jobSupplies } from '../../../src/scrape/supplies.ts'
+import { jobDependencies } from '../../../src/scrape/dependencies.ts'
 import { TargetScrape } from '../../../src/scrape/target-scrape.ts'
 import { defaultScrapeFeatures, defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
 import { MemoryAppender } from '../../support/memory-appender.ts'
@@ -34,7 +34,7 @@ class SlowClock {
 
 const clock = new SlowClock()
 const appender = new MemoryAppender()
-const supplies = {
+const deps = {
   appender,
   clock,
   metrics: scrapeMetrics(new MetricsRegistry()),
@@ -55,8 +55,8 @@ function target(address: string) {
   const options = { ...defaultScrapeOptions, jobName: 'j', fallbackScrapeProtocol: 'PrometheusText0.0.4' as const }
   const populated = populateTarget(options, compileRelabel([]), ['__address__', address], [])
   if (!('target' in populated)) throw new Error('no target')
-  const job = jobSupplies(options, client, null, silentLogger)
-  return { state, job, target: populated.target, scrape: new TargetScrape(supplies, job, populated.target) }
+  const job = jobDependencies(options, client, null, silentLogger)
+  return { state, job, target: populated.target, scrape: new TargetScrape(deps, job, populated.target) }
 }
 const values = (from: number, name: string) =>
   appender.batches

@@ -12,7 +12,7 @@ import { compileRelabel } from '../../../src/relabel/relabel.ts'
 import { BufferPool } from '../../../src/scrape/buffers.ts'
 import { scrapeMetrics } from '../../../src/scrape/metrics.ts'
 import { ScrapeMemory } from '../../../src/scrape/scrape-memory.ts'
-import { jobSupplies } from '../../../src/scrape/supplies.ts'
+import { jobDependencies } from '../../../src/scrape/dependencies.ts'
 import { TargetScrape } from '../../../src/scrape/target-scrape.ts'
 import { populateTarget } from '../../../src/scrape/target.ts'
 import { defaultScrapeFeatures, defaultScrapeOptions } from '../../support/default-options.ts'
@@ -33,8 +33,8 @@ function rigOf({ features = {}, options = {}, memory = new ScrapeMemory() }) {
     into.append(bytes, 0, bytes.length)
     return { status: 200, headers: { 'content-type': 'text/plain' }, body: into.view() }
   }
-  const job = jobSupplies({ ...defaultScrapeOptions, jobName: 'j', ...options }, { request }, null, silentLogger)
-  const supplies = {
+  const job = jobDependencies({ ...defaultScrapeOptions, jobName: 'j', ...options }, { request }, null, silentLogger)
+  const deps = {
     appender,
     clock,
     memory,
@@ -43,7 +43,7 @@ function rigOf({ features = {}, options = {}, memory = new ScrapeMemory() }) {
     bodies: new BodyMemory(),
   }
   const { target } = populateTarget(job.options, compileRelabel([]), ['__address__', 'h:1'], [])
-  const scrape = new TargetScrape({ ...supplies, features: { ...defaultScrapeFeatures, ...features }, userAgent: '' }, job, target)
+  const scrape = new TargetScrape({ ...deps, features: { ...defaultScrapeFeatures, ...features }, userAgent: '' }, job, target)
   rig.scrape = async (afterMs = 1000) => {
     const before = appender.opened
     await scrape.scrape((rig.nowMs += afterMs))

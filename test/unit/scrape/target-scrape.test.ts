@@ -8,7 +8,7 @@ import { BodyMemory } from '../../../src/ports/body-buffer.ts'
 import { compileRelabel } from '../../../src/relabel/relabel.ts'
 import { BufferPool } from '../../../src/scrape/buffers.ts'
 import { scrapeMetrics } from '../../../src/scrape/metrics.ts'
-import { jobSupplies } from '../../../src/scrape/supplies.ts'
+import { jobDependencies } from '../../../src/scrape/dependencies.ts'
 import { TargetScrape } from '../../../src/scrape/target-scrape.ts'
 import { populateTarget } from '../../../src/scrape/target.ts'
 import { defaultScrapeFeatures, defaultScrapeOptions, relabelRule } from '../../support/default-options.ts'
@@ -20,8 +20,9 @@ function rigOf(options = {}, features = {}) {
   let body = ''
   let slotMs = 0
   const request = async () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: Buffer.from(body, 'latin1') })
-  const jobOf = (changes) => jobSupplies({ ...defaultScrapeOptions, jobName: 'j', ...options, ...changes }, { request }, null, silentLogger)
-  const supplies = {
+  const jobOf = (changes) =>
+    jobDependencies({ ...defaultScrapeOptions, jobName: 'j', ...options, ...changes }, { request }, null, silentLogger)
+  const deps = {
     appender,
     clock: new VirtualClock(0),
     metrics: scrapeMetrics(new MetricsRegistry()),
@@ -31,7 +32,7 @@ function rigOf(options = {}, features = {}) {
     userAgent: '',
   }
   const { target } = populateTarget(jobOf().options, compileRelabel([]), ['__address__', 'h'], [])
-  const state = new TargetScrape(supplies, jobOf(), target)
+  const state = new TargetScrape(deps, jobOf(), target)
   return {
     appender,
     state,

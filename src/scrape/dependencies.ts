@@ -16,7 +16,7 @@ export interface FailureLog {
 }
 
 /** What all targets of a thread share. */
-export type ScrapeSupplies = Readonly<{
+export type ScrapeDependencies = Readonly<{
   appender: Appender
   clock: Clock
   metrics: ScrapeMetrics
@@ -30,7 +30,7 @@ export type ScrapeSupplies = Readonly<{
 }>
 
 /** What all targets of a job share. */
-export type JobSupplies = Readonly<{
+export type JobDependencies = Readonly<{
   options: ScrapeOptions
   relabeling: Relabeling
   /** Compiled `metric_relabel_configs`. */
@@ -42,7 +42,12 @@ export type JobSupplies = Readonly<{
   logger: Logger
 }>
 
-export function jobSupplies(options: ScrapeOptions, client: HttpClient, failureLog: FailureLog | null, logger: Logger): JobSupplies {
+export function jobDependencies(
+  options: ScrapeOptions,
+  client: HttpClient,
+  failureLog: FailureLog | null,
+  logger: Logger,
+): JobDependencies {
   let metadataRelabeling: MetadataRelabeling | null = null
   return {
     options,
