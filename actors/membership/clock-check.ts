@@ -1,8 +1,9 @@
 // Tells whether this node's wall clock is wrong, by comparing it with the times in the heartbeats of the other nodes. The majority is
-// right. Without one, as in a hive of two, the clock that has run longest without a jump is right, but only a large difference counts.
+// right. Without a majority, as in a hive of two, the clock that has run longest without a jump is right, but only a large difference
+// counts.
 //
-// The other clocks are stored relative to this node's monotonic clock, so a jump of its wall clock is noticed at once, before any sample
-// is written with it.
+// The other clocks are stored relative to this node's monotonic clock, so a jump of this node's wall clock is noticed at once, before any
+// sample gets a wrong timestamp.
 import { largest } from '../../src/base/extremes.ts'
 import { printDuration } from '../../src/model/duration.ts'
 import type { NodeId } from '../../src/model/ids.ts'
@@ -15,7 +16,7 @@ const heartbeatsKept = 30
 const skewHeartbeatsMin = 5
 /** Clocks that are closer than this agree. */
 export const toleranceMs = 10_000
-/** The same without a majority. Beyond it, one node would reject the other's samples as too far ahead. */
+/** The tolerance when there is no majority. With a larger difference, one node would reject the other's samples as too far ahead. */
 const tieToleranceMs = 600_000
 /** How long a wrong clock stays in doubt when no node is left to compare it with. */
 const doubtMs = 24 * 3_600_000
@@ -28,7 +29,10 @@ export class ClockCheck {
   readonly #own: NodeId
   readonly #startMs: number
   readonly #heard = new Map<NodeId, Heard>()
-  /** How long this node's last heartbeat took to come back. Those of the others may be as late, and then look like slow clocks. */
+  /**
+   * How long this node's last heartbeat took to come back. Other nodes' heartbeats may be equally late, which would make their clocks look
+   * slow.
+   */
   #delayMs = 0
   #lastLeadMs: number
   #trustedSinceMs: number
@@ -90,7 +94,7 @@ export class ClockCheck {
     return skewMs <= toleranceMs && skewMs >= -toleranceMs - this.#delayMs
   }
 
-  /** Says how this node's clock is wrong; null unless it is known to be. */
+  /** Describes the error of this node's clock; null unless the clock is known to be wrong. */
   get problem(): string | null {
     const { agreeing = [], others = [] } = Object.groupBy(this.#witnesses, (one) => (this.#agrees(one) ? 'agreeing' : 'others'))
     const trustOf = (group: readonly Heard[]): number => largest(group.map(({ reading }) => reading.trustedMs))
@@ -111,12 +115,12 @@ export class ClockCheck {
     return node === this.#own ? this.problem !== null : this.#heard.get(node)?.reading.isClockWrong === true
   }
 
-  /** Whether the clock is wrong, or was when it could last be compared. Work that cannot be undone must not rely on it then. */
+  /** Whether the clock is wrong, or was wrong at its last comparison. Irreversible work must not rely on such a clock. */
   get isDoubted(): boolean {
     return this.#clock.monotonicMs() < this.#doubtedUntilMs || this.problem !== null
   }
 
-  /** Resolves when this many other nodes have been heard, or have had the time for a heartbeat since this node started. */
+  /** Resolves when heartbeats of `nodes` other nodes have arrived, or two heartbeat intervals after this node started. */
   async whenCompared(nodes: number): Promise<void> {
     while (this.#heard.size < nodes && this.#clock.monotonicMs() < this.#startMs + 2 * heartbeatDueMs) await this.#clock.sleep(busyPollMs)
   }

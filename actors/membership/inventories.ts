@@ -20,7 +20,7 @@ export class Inventories {
   readonly #known = new Map<NodeId, Known>()
   readonly #polling = new Set<NodeId>()
   #nodes: readonly NodeId[] = []
-  /** What other nodes are sent. This node goes by the same snapshot, so that all agree. */
+  /** The snapshot of this node's inventory that other nodes get. This node uses the same snapshot, so that all nodes agree. */
   #listing: InventoryListing | null = null
   readonly stop: () => void
 

@@ -54,7 +54,7 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
   if (known !== null && known.called !== options.hive)
     throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${options.hive}: ${directory} belongs to hive ${known.called}`)
   const hasLeft = (table: ClusterTable | null): boolean => known !== null && table !== null && nodeOf(table, known.number)?.state === 'left'
-  // Only the table on the disk shows a drain that was undone while this node was down
+  // Check the saved table first: if this node was restored while it was down, the table in NATS no longer shows the drain
   const wasDrained = hasLeft(localTable.table)
   let found: ClusterTable | null
   try {
@@ -74,7 +74,7 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
       `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory. ` +
         'If a new node has founded that hive, see "A new node on empty servers" in docs/runbook.md',
     )
-  // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts finds out.
+  // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts then searches for the hive.
   if (found === null && known !== null && localTable.table !== null) return { number: known.number, localTable, wasDrained }
   if (found === null && (await isAnybodyHere(deps))) {
     deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until a member gives it back')
@@ -124,7 +124,7 @@ export function randomHex(random: Random, bytes: number): string {
   return Buffer.from(random.bytes(bytes)).toString('hex')
 }
 
-/** The node's memory for series, as the table has it. */
+/** The node's memory for series, in the form that the table stores. */
 export function headBytesOf({ headBytes = Infinity }: MembershipOptions): number {
   return headBytes === Infinity ? 0 : headBytes
 }
@@ -143,8 +143,8 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
   let number = known?.number ?? 0
   let isTooLate = false
   await localTable.change((table) => {
-    // A node without an identity may already have an entry, if it missed the response to its write or lost its disk. It reuses that number,
-    // because the shards assigned to it would otherwise have no node.
+    // A node without an identity may already have an entry, if it missed the response to its write or lost its disk. The node reuses the
+    // entry's number, because the shards assigned to that number would otherwise have no node.
     const before =
       known === null
         ? table.nodes.find((one) => one.name === name && one.address === address && one.state !== 'left')

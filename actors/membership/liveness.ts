@@ -1,5 +1,6 @@
 // Tracks the heartbeats of all nodes, to tell which are alive and which shards they claim to lead. A node also receives its own heartbeats
-// through NATS. When these stop, it is partitioned and cannot know which others are down, so their states are frozen until it reconnects.
+// through NATS. When its own heartbeats stop arriving, the node is partitioned and cannot know which others are down, so their states are
+// frozen until it reconnects.
 import type { Clock } from '../../src/ports/clock.ts'
 import { ClockCheck } from './clock-check.ts'
 import { partitionedMs } from './timers.ts'
@@ -16,7 +17,7 @@ export class Liveness {
   readonly #heard = new Map<number, Heard>()
   /** For each shard, when another node last claimed to be its leader. */
   readonly #claimedMs: number[] = []
-  /** Since when this node has been partitioned; null: it is not. */
+  /** Since when this node has been partitioned; null while it is connected. */
   #partitionedMs: number | null = null
   /** When this node started or last reconnected. Heartbeats that it missed before then do not count against their senders. */
   #listeningMs: number
@@ -71,7 +72,9 @@ export class Liveness {
     return this.#heard.get(node)?.heartbeat
   }
 
-  /** The shards that a node last claimed to lead; undefined if no heartbeat of it has arrived since this node started or reconnected. */
+  /**
+   * The shards that a node last claimed to lead; undefined if none of its heartbeats has arrived since this node started or reconnected.
+   */
   ledShardsOf(node: NodeId): readonly number[] | undefined {
     const heard = this.#heard.get(node)
     return heard === undefined || heard.atMs < this.#listeningMs ? undefined : heard.heartbeat.firsts

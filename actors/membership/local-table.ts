@@ -21,7 +21,7 @@ export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock:
 const format: StateFormat<Readonly<{ table: string }>> = { shape: object({ table: text }), checked: ({ table }) => table }
 /** Members read the table every few seconds (lost-table.ts), so a longer time without a response is a NATS outage. */
 const outageMs = 10_000
-/** Added to the revision of a restored table, so that members that still change the old table never catch up with it. */
+/** Added to the revision of a restored table, so that members that still change the old table never reach the restored revision. */
 export const revisionsAhead = 1_000_000
 
 export class LocalTable {
@@ -30,14 +30,14 @@ export class LocalTable {
   #table: ClusterTable | null
   /** The version of the value last seen in NATS, which the next compare-and-set expects; 0 if there was no value. */
   #version = 0
-  /** The table in that value: null if there was none, undefined if it is unreadable or NATS has not responded yet. */
+  /** The table last seen in NATS: null if there was none, undefined if the value is unreadable or NATS has not responded yet. */
   #served: ClusterTable | null | undefined
   /** The value that was decoded last. */
   #decoded: Readonly<{ bytes: Uint8Array; table: ClusterTable }> | null = null
   #unwatch: (() => void) | null = null
   /** Whether the table is saved to disk. Only members save it, so that a data directory refused by one hive can still join another. */
   #isKept: boolean
-  /** When NATS last responded to a read, and when it first did so after its last outage. */
+  /** When NATS last responded to a read, and when NATS first responded after its last outage. */
   #answeredMs: number
   #backMs = -Infinity
   /** Why this process may no longer write the table; null until it is fenced. */
@@ -78,7 +78,7 @@ export class LocalTable {
     return served === null || served.hive !== own.hive || own.revision - served.revision > revisionsAhead / 2
   }
 
-  /** The table of another hive of the same name, if NATS has that in place of this hive's. */
+  /** The table of another hive of the same name, if NATS has such a table in place of this hive's. */
   get foreign(): ClusterTable | null {
     const served = this.#served ?? null
     return served !== null && served.hive !== this.#table?.hive ? served : null

@@ -6,7 +6,7 @@ import { setup } from 'xstate'
 import type { ClusterTable, NodeState } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
-/** Why a process must stop acting as a member. Neither can be undone. */
+/** Why a process must stop acting as a member. A fence is permanent. */
 export type Fence = 'superseded' | 'displaced'
 
 /** The events `member`, `draining` and `left` say how the table lists the node. */
@@ -19,12 +19,12 @@ export const memberMachine = setup({ types: { events: {} as MemberEvent } }).cre
   initial: 'joining',
   states: {
     // The node takes no writes until an established member knows of it. During a NATS outage, nodes answer queries without a warning if
-    // they reach every member in their own table, so they would miss the samples of a node that is not in it.
+    // they reach every member in their own table, so they would miss the samples of a node that their table does not list.
     joining: { on: { admitted: 'active', ...fences } },
     active: { tags: 'admitted', on: { draining: 'draining', left: 'left', ...fences } },
-    // Other nodes are taking over its replicas and its work.
+    // Other nodes are taking over this node's replicas and work.
     draining: { tags: 'admitted', on: { member: 'active', left: 'left', ...fences } },
-    // It has no replicas and no work, but still passes on writes and queries.
+    // The node has no replicas and no work, but still passes on writes and queries.
     left: { tags: 'admitted', on: { member: 'joining', draining: 'joining', ...fences } },
     // A newer process runs as the same node, for example on a copy of the data directory.
     superseded: { tags: 'fenced' },
@@ -33,7 +33,7 @@ export const memberMachine = setup({ types: { events: {} as MemberEvent } }).cre
   },
 })
 
-/** Whether a node has a replica or work. Only admitted nodes assign these, so such a node is an established member. */
+/** Whether a node has a replica or work. Only admitted nodes assign replicas and work, so a node that has some is an established member. */
 export function isEstablished({ rows, work }: ClusterTable, node: NodeId): boolean {
   return work.includes(node) || rows.some(({ ready, learning, partial = [] }) => [...ready, ...learning, ...partial].includes(node))
 }

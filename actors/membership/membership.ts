@@ -12,9 +12,15 @@ import type { NodeId, ShardId } from '../../src/model/ids.ts'
 /** Says which targets and rule groups this node is responsible for. */
 export interface WorkShare {
   isOwn(item: WorkItem): boolean
-  /** For an item that this node has just taken over, the wall time since which it may not have been done; otherwise Infinity. */
+  /**
+   * For an item that this node has just taken over, the wall time since which its scrapes or evaluations may be missing; otherwise
+   * Infinity.
+   */
   missedFromMs?(item: WorkItem): number
-  /** Whether an item is changing owner. Two nodes may then write samples for the same time, and the first in the log are kept. */
+  /**
+   * Whether an item is changing owner. Two nodes may then write samples for the same time, and the samples that reach the log first are
+   * kept.
+   */
   isMoving?(item: WorkItem): boolean
   /** Whether the nodes' configurations give an item different keys, as they do while a change to a target's labels is rolled out. */
   hasDifferentKeys?(item: WorkItem): boolean
@@ -60,14 +66,17 @@ export function diskSpaceOf(membership: Pick<Membership, 'table' | 'diskOf'>, ta
 export interface Membership {
   /** This node's number in the hive. */
   readonly number: NodeId
-  /** Whether this node had left the hive before this start. The others have then not kept the deletions that it has missed. */
+  /**
+   * Whether this node had left the hive before this start. The members do not keep deletions for a node that has left, so it may have
+   * missed some.
+   */
   readonly wasDrained: boolean
   readonly table: ClusterTable
   readonly work: WorkShare
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
   /** Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the table. */
   readonly isPartitioned: boolean
-  /** Whether it also reaches less than half of the nodes, so that it does not take over their work, and perhaps nobody does. */
+  /** Whether this node is partitioned and reaches less than half of the nodes. It then takes over no work, so some may be left undone. */
   readonly isIsolated: boolean
   /** Whether an established member knows that this node has joined, so that it may accept writes (member-machine.ts). */
   readonly isAdmitted: boolean
@@ -79,13 +88,16 @@ export interface Membership {
    * @param hasEnded whether the last process on this data directory ended cleanly.
    */
   incarnate(newest: number, hasEnded: boolean): number
-  /** The result of `incarnate`; 0 before that. */
+  /** The result of `incarnate`; 0 until that is called. */
   readonly epoch: number
-  /** Reports that an incarnation of this node with the given epoch exists. If it is newer, this process is fenced. */
+  /** Reports that an incarnation of this node with the given epoch exists. A higher epoch than its own fences this process. */
   noteEpoch(epoch: number): void
   /** For how long this node has been receiving its own heartbeats through NATS without interruption. */
   readonly connectedForMs: number
-  /** For how long heartbeats of all nodes have arrived without a gap. If this node missed some, others probably missed its own. */
+  /**
+   * For how long heartbeats of all nodes have arrived without a gap. If this node missed heartbeats, the others probably missed this node's
+   * too.
+   */
   readonly steadyMs: number
   /** Adopts a table received from another node, if it is newer. */
   learn(table: ClusterTable): void
@@ -121,7 +133,7 @@ export interface Membership {
   diskOf(node: NodeId): DiskReport | undefined
   /** Reads the table from NATS. Throws UNAVAILABLE. */
   refresh(): Promise<void>
-  /** While NATS lacks the hive's table, the members whose heartbeats still arrive through it; otherwise undefined. */
+  /** While NATS lacks the hive's table, the members whose heartbeats still arrive through NATS; otherwise undefined. */
   readonly here?: readonly NodeId[] | undefined
   /** Sets the function that queries the other members by HTTP while this node is partitioned. */
   findOthersBy?(others: FindOthers): void

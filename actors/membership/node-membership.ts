@@ -76,7 +76,7 @@ export class NodeMembership implements Membership {
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
   readonly #unresponsive = new Set<number>()
-  /** When this node first saw each node in the table, and not as one that has left. */
+  /** By node: since when this node has seen it in the table in a state other than `left`. */
   readonly #listedMs = new Map<NodeId, number>()
   /** Until its storage is open, this node cannot know which nodes have foreign blocks. */
   #isNeeded = (node: NodeId): boolean => this.isAlive(node)
@@ -164,7 +164,9 @@ export class NodeMembership implements Membership {
     return this.#life.hasTag('admitted')
   }
 
-  /** The new epoch is above the time in seconds and above all known epochs. It is written to the table as soon as NATS is available. */
+  /**
+   * The new epoch exceeds the current Unix time in seconds and all known epochs. It is written to the table as soon as NATS is available.
+   */
   incarnate(newest: number, hasEnded: boolean): number {
     const { disk, clock, random } = this.#deps
     const claimed = nodeOf(this.table, this.number)?.incarnation?.epoch ?? 0
@@ -189,7 +191,7 @@ export class NodeMembership implements Membership {
   #supersede(epoch: number): void {
     if (this.fence !== null) return
     try {
-      // The next start on this directory must outrank that incarnation, whatever the clock says.
+      // The next start on this directory must get a higher epoch than the superseding process, whatever the clock says.
       writeEpoch(this.#deps.disk, this.#directory, epoch)
     } catch (thrown) {
       this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot store the epoch of this node')
@@ -439,7 +441,7 @@ export class NodeMembership implements Membership {
     if (this.#localTable.isMissing) return this.#lost.hear(heartbeat.number)
     const { number, epoch } = heartbeat
     if (number === this.number) this.noteEpoch(epoch ?? 0)
-    // A superseded process that has not noticed yet says nothing about its node.
+    // Ignore heartbeats of a superseded process: they do not show that the node's current process is alive.
     if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
     this.#assigner.hear(heartbeat)
     if (this.#life.state === 'joining' && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))
@@ -484,7 +486,7 @@ export class NodeMembership implements Membership {
     if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#sendHeartbeat()
   }
 
-  /** Logs which nodes have stopped or resumed sending heartbeats. A partitioned node cannot know this. */
+  /** Logs which nodes have stopped or resumed sending heartbeats. Does nothing on a partitioned node, which receives no heartbeats. */
   #logUnresponsive(): void {
     if (this.isPartitioned) return
     const nowMs = this.#deps.clock.monotonicMs()

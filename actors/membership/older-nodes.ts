@@ -16,7 +16,10 @@ export function currentHeartbeat(sent: SentHeartbeat): Heartbeat {
   return { ...defaults, ...sent, ...(sent.checksum === undefined && { sharesByChecksum: true }) }
 }
 
-/** Whether the sender knows of a node that joined at this revision. Early builds of 0.1 do not say, and must not keep it waiting. */
+/**
+ * Whether the sender knows of a node that joined at this revision. Early builds of 0.1 send no revision, and count as knowing, so that the
+ * new node does not wait for them.
+ */
 export function knowsOfJoin({ revision }: Heartbeat, joinedRevision: number): boolean {
   return revision === 0 || revision >= joinedRevision
 }
@@ -37,8 +40,9 @@ export function checksumForOlder(own: string, candidates: readonly NodeId[], liv
 }
 
 /**
- * After a reload, an older node does all work until the others send its new checksum. This assigns all work to it, and returns true. The
- * caller then takes its own work back, which pauses its rule groups for one handover, so that they do not run on both nodes.
+ * After a reload, an older node does all work until the others send its new checksum. In that case, this function assigns all work to the
+ * older node, and returns true. The caller then takes its own work back, which pauses its rule groups for one handover, so that they do not
+ * run on both nodes.
  * @param before the node's checksum before this heartbeat.
  */
 export function yieldsToOlder(heartbeat: Heartbeat, before: string | undefined, work: OwnWork, slots: readonly NodeId[]): boolean {
@@ -48,8 +52,8 @@ export function yieldsToOlder(heartbeat: Heartbeat, before: string | undefined, 
 }
 
 /**
- * Builds an inventory from the node's status pages; null if it equals `before`. They list only the work that the node runs, and other nodes
- * must not take that work.
+ * Builds an inventory from an older node's status pages; null if it equals `before`. The pages list only the work that the node currently
+ * runs, and other nodes must not take that work.
  */
 export async function inventoryOfOlder(
   bus: Bus,

@@ -22,7 +22,7 @@ export async function checkIsOnly(bus: Bus, identity: Identity, directory: strin
   )
 }
 
-/** Answers other processes that start as the same node. @returns a function that ends this. */
+/** Responds to other processes that start as the same node. @returns a function that unsubscribes. */
 export function announcePresence(bus: Bus, identity: Identity, address: () => string): () => void {
   return serve(bus, subjects.process(identity.hive, identity.number), address)
 }

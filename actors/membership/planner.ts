@@ -28,7 +28,7 @@ export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger
 const levelEveryMs = 30_000
 /**
  * Planning pauses for this long after a NATS outage: a node that was isolated together with its NATS server kept receiving its own
- * heartbeats, and considers all others lost until theirs arrive again.
+ * heartbeats, and considers all other nodes lost until their heartbeats arrive again.
  */
 const listenMs = 2 * heartbeatEveryMs
 

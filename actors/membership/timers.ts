@@ -4,7 +4,7 @@ import { assert } from '../../src/base/assert.ts'
 // Failure detection
 
 export const heartbeatEveryMs = 1_000
-/** After this long, a node has missed a heartbeat. */
+/** A node whose last heartbeat is older than this has missed one. */
 export const heartbeatDueMs = 1.1 * heartbeatEveryMs
 /** After this long without its own heartbeats or without a response from JetStream, a node must assume that it is missing writes. */
 export const partitionedMs = 3 * heartbeatEveryMs
@@ -56,5 +56,7 @@ export const pollEveryMs = 1_000
 /** Between attempts to transfer files. */
 export const slowRetryMs = 2_000
 export const housekeepingEveryMs = 10_000
-/** A problem is logged after this long, so that a short one causes no message, and the same problem in all shards only one. */
+/**
+ * A problem is logged after this long, so that a short one causes no message, and the same problem in all shards causes only one message.
+ */
 export const logAfterMs = 10_000

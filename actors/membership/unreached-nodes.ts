@@ -1,7 +1,7 @@
 // Detects dead nodes during a NATS outage, when there are no heartbeats and their targets and rule groups would be left to nobody.
-// Partitioned nodes poll each other by HTTP. They take over the work of a node that does not respond, provided that none of them is
-// connected to NATS and that they are at least half of the hive. That node may be alive behind a network partition and do the work too,
-// which does less harm than alerting rules that nobody evaluates.
+// Partitioned nodes poll each other by HTTP. They take over the work of a node that does not respond, provided that the responding nodes
+// are at least half of the hive, and that none is connected to NATS. The unresponsive node may be alive behind a network partition and do
+// the work too, which does less harm than alerting rules that nobody evaluates.
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { FindOthers } from './lost-table.ts'
@@ -12,7 +12,7 @@ import type { NodeId } from '../../src/model/ids.ts'
 export class UnreachedNodes {
   /** Null until this node can send requests to the others. */
   others: FindOthers | null = null
-  /** Whether this node reached less than half of the hive when it last polled, and no node that is connected to NATS. */
+  /** Whether the last poll reached less than half of the hive, and none of the reached nodes was connected to NATS. */
   isMinority = false
   readonly #clock: Clock
   readonly #logger: Logger

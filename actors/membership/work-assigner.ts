@@ -60,7 +60,7 @@ export class WorkAssigner {
     this.poll()
   }
 
-  /** Passes a heartbeat to `Liveness`, and moves work if it shows that its node has restarted or reloaded. */
+  /** Passes a heartbeat to `Liveness`, and moves work if the sender has restarted or reloaded its configuration. */
   hear(heartbeat: Heartbeat): void {
     const { number, costs } = heartbeat
     if (costs !== undefined)
@@ -91,7 +91,9 @@ export class WorkAssigner {
     return !this.#deps.unreached.has(node) && this.#liveness.idleMs(node) <= unresponsiveMs
   }
 
-  /** The nodes that take work. One that has not been heard yet probably does, unless this node hears nobody. */
+  /**
+   * The nodes that take work. A node without a heartbeat so far is assumed to take work, unless this node receives no heartbeats at all.
+   */
   get #candidates(): NodeId[] {
     const takesWork = (node: NodeId): boolean => {
       const checksum = this.configurationOf(node)
@@ -133,7 +135,7 @@ export class WorkAssigner {
     return { groups: groups.weights(this.known.groups(), slots), targets: targets.weights(this.#targets, slots) }
   }
 
-  /** The slots of rule groups that have just moved. Each move pauses a group, so one that kept moving would never be evaluated. */
+  /** The slots of rule groups that have just moved. Each move pauses a group, so a group that kept moving would never be evaluated. */
   get pinnedSlots(): ReadonlySet<number> {
     const moved = this.work.movedSlots
     const slots = moved.size === 0 ? [] : this.known.groups().map(({ keyHash }) => keyHash % this.#node.table.work.length)

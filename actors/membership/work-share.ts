@@ -1,6 +1,6 @@
 // Follows the assignment of work over time, because nodes learn of a change at slightly different moments. During a handover, both nodes
 // scrape a target, since a duplicate scrape does no harm while a missed one leaves a gap. Neither evaluates a rule group, since two
-// versions of it would contradict each other, and the new owner can evaluate the missed intervals late.
+// evaluations would contradict each other, and the new owner can evaluate the missed intervals late.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { hasDifferentKeys, ownerOf, type Assignment, type Candidate, type WorkItem } from '../../cluster/placement/work-owner.ts'
@@ -19,12 +19,12 @@ export type Restart = Readonly<{ node: NodeId; stoppedMs: number }>
 
 type PastAssignment = {
   readonly assignment: Assignment
-  /** When it was replaced, by the monotonic and the wall clock. */
+  /** When the assignment was replaced, by the monotonic and the wall clock. */
   readonly endMs: number
   readonly endWallMs: number
-  /** For each of its candidates, the wall time at which it stopped working; Infinity if it worked until the end. */
+  /** By candidate: the wall time at which that node stopped working; Infinity if it worked until the assignment ended. */
   readonly stoppedMs: ReadonlyMap<NodeId, number>
-  /** The restart that ended it. The handover still applies, because the previous process may be running on another machine. */
+  /** The restart that ended the assignment. The handover still applies, because the previous process may be running on another machine. */
   readonly restart: Restart | undefined
   isHandingOver: boolean
 }

@@ -1,4 +1,5 @@
-// Keeps saved documents on the disks of all nodes of a hive. NATS carries the messages but stores nothing, so its loss costs nothing.
+// Keeps saved documents on the disks of all nodes of a hive. NATS carries the messages but stores nothing, so losing the data of NATS loses
+// no document.
 //
 //   a save:  lock on each live node, in the order of their numbers ─▶ pull their versions ─▶ compare and write ─▶ let them pull ─▶ unlock
 //   a poll:  compare digests with each live node ─▶ pull the versions that this node lacks
@@ -6,8 +7,8 @@
 // Two saves wait for each other if they lock a common node; the second one then sees the first. If they share no node, because the hive is
 // partitioned, both succeed. Their histories are merged later: both versions are kept, and the page reports the conflict.
 //
-// Only members save. A drained node still follows the others, and cannot bring a deleted document back when it is restored, because a hive
-// keeps each deletion for ever. Versions are ordered by their parents; the time only chooses between those that conflict.
+// Only members save. A drained node still follows the others, and cannot bring a deleted document back when it rejoins, because a hive
+// keeps each deletion for ever. Versions are ordered by their parents; their times only decide between conflicting versions.
 import type { Bus } from '../../cluster/ports.ts'
 import { documentSubjects } from '../../protocols/bus/subjects.ts'
 import type { DocumentDigests, DocumentLock } from '../../protocols/bus/document-messages.ts'
@@ -154,7 +155,7 @@ export class DocumentReplication implements Sharing {
       try {
         texts.set(hash, await this.#request(this.#subjectsOf(node).text, { uid, hash }))
       } catch (thrown) {
-        // One damaged or just removed text must not keep the others from spreading
+        // One damaged or just removed text must not prevent the replication of the other texts
         if (!(thrown instanceof PromhiveError) || !['NOT_FOUND', 'STORAGE_CORRUPT'].includes(thrown.code)) throw thrown
       }
     }
@@ -201,7 +202,7 @@ export class DocumentReplication implements Sharing {
     return this.#deps.membership.table.nodes.flatMap(({ number, state }) => (state === 'left' ? [] : [number]))
   }
 
-  /** Members do not poll a drained node, so a change that only it has stored would be lost. */
+  /** Members do not poll a drained node, so a change that is stored only there would be lost. */
   #checkMember(node: NodeId): void {
     if (!this.#members().includes(node))
       throw new PromhiveError(

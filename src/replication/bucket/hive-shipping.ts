@@ -1,5 +1,5 @@
-// Decides which node of a hive uploads (shipping.ts). One node is assigned to this, and another takes over if uploads stall. If two nodes
-// upload at once, the bucket has a window twice, and all readers ignore one of the two blocks.
+// Decides which node of a hive uploads (shipping.ts). One node is assigned the uploads, and another takes over if uploads stall. If two
+// nodes upload at once, the bucket has a window twice, and all readers ignore one of the two blocks.
 import type { Clock } from '../../ports/clock.ts'
 import type { Shipping } from '../../history/service/shipping.ts'
 
@@ -8,7 +8,7 @@ export type HiveShippingDependencies = Readonly<{
   shipping: Pick<Shipping, 'shippedUntilMs' | 'isOverdue'>
   /** Whether uploading is currently assigned to this node. */
   isOwn: () => boolean
-  /** The position of this node among all nodes. It staggers takeovers, so that the nodes do not all take over at once. */
+  /** The position of this node among all nodes. Staggers takeovers, so that the nodes do not all take over at once. */
   rank: () => number
   /** The time up to which the bucket had the hive's samples in the last listing; −∞ if it had none. */
   uploadedUntilMs: () => number
@@ -38,8 +38,8 @@ export class HiveShipping {
   }
 
   /**
-   * Whether this node should upload now: it is assigned to, or the assigned node has uploaded nothing for too long. That node may be unable
-   * to reach the bucket, or may have been started without one.
+   * Whether this node should upload now: uploads are assigned to it, or the assigned node has uploaded nothing for too long. The assigned
+   * node may be unable to reach the bucket, or may have been started without one.
    */
   async isAtWork(): Promise<boolean> {
     const { clock, shipping, isOwn, rank, uploadedUntilMs } = this.#deps

@@ -15,7 +15,7 @@ export type StateExchangeDependencies = Readonly<{ bus: Bus; membership: Pick<Me
 const deadlinesMs = { summary: 2_000, coverage: 10_000, pull: 5_000 } as const
 
 export class StateExchange {
-  /** The bucket and external labels that each other node has last reported, and all that they have reported since this one started. */
+  /** A target is a bucket with external labels. `last`: each other node's latest target. `all`: every target reported since the start. */
   readonly targets = { last: new Map<NodeId, string>(), all: new Set<string>() }
   readonly #deps: StateExchangeDependencies
   readonly #subscriptions: readonly (() => void)[]
@@ -35,7 +35,7 @@ export class StateExchange {
     ]
   }
 
-  /** Adopts what other nodes have. Those that do not respond are skipped. Throws as the disk does. */
+  /** Adopts the deletions and any newer coverage of other nodes. Skips nodes that do not respond. Throws if the disk fails. */
   async pull(nodes = this.#others()): Promise<void> {
     const { state } = this.#deps
     const check = this.#deletionsCheck()
@@ -65,7 +65,7 @@ export class StateExchange {
     return crc32c(utf8Bytes(JSON.stringify(this.#deps.state.deletions.map(({ id }) => id).sort())))
   }
 
-  /** Includes nodes that seem to be down, because a node that has just started has not yet heard from all. */
+  /** Includes nodes that seem to be down, because a node that has just started has not yet received everyone's heartbeats. */
   #others(): NodeId[] {
     const { table, number: own } = this.#deps.membership
     return table.nodes.flatMap(({ number, state }) => (number === own || state === 'left' ? [] : [number]))

@@ -26,8 +26,8 @@ export type WindowCollectorDependencies = Readonly<{
 }>
 
 /**
- * Collects the window's blocks in `directory`, which is emptied first. Returns their paths relative to it; [] if the hive has no samples in
- * this window.
+ * Collects the window's blocks in `directory`, which is emptied first. Returns their paths relative to `directory`; [] if the hive has no
+ * samples in this window.
  * @throws PromhiveError UNAVAILABLE if the window could be incomplete: no live node has all samples of a shard, or a live node still has
  * spooled records or fails the request.
  */
@@ -91,9 +91,9 @@ function mostFreeBytes(membership: WindowCollectorDependencies['membership'], no
 }
 
 /**
- * Chooses a node for each shard, this one unless another has far more disk space, and returns the shards of each node. All other live
- * nodes get an empty list. They are asked too, because a node fails the request while it has spooled records, which may have samples of
- * the window.
+ * Chooses a node for each shard, and returns the shards of each node. This node is preferred, unless another has far more disk space. The
+ * remaining live nodes get an empty list, and a request too, because a node fails the request while it has spooled records, which may have
+ * samples of the window.
  */
 function sharesOf(membership: WindowCollectorDependencies['membership'], startMs: number): ReadonlyMap<number, number[]> {
   const { number: own, table } = membership

@@ -1,6 +1,6 @@
-// Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner goes by the same
-// reports, but may have old ones or run an older release, so the node checks for itself: before a copy by the source's report, and
-// afterwards by the real size. Retention does not count a replica until it has passed the second check and become in-sync.
+// Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner uses the same
+// reports, but may have outdated reports or run an older release. So the node checks twice: before a copy, with the size that the source
+// reports, and afterwards, with the real size. Retention does not count a replica until it has passed the second check and become in-sync.
 import { PromhiveError } from '../../base/errors.ts'
 import { Serial } from '../../base/serial.ts'
 import type { ShardId } from '../../model/ids.ts'
@@ -85,7 +85,7 @@ export class DiskRoom {
     }
   }
 
-  /** Whether replicas of these shards fit beside those that this node has. */
+  /** Whether replicas of these shards fit beside this node's present replicas. */
   admits(added: readonly ShardId[]): boolean {
     const { membership, clock } = this.#deps
     const space = diskSpaceOf(membership)

@@ -18,7 +18,7 @@ export class RetentionHorizon {
     this.#unsubscribe = subscribe(bus, subjects.retentionCutoff, ({ limit, fromMs }) => this.#hear(limit, fromMs))
   }
 
-  /** The cutoff: some node with this limit had no room for blocks that end at or before it. It is -Infinity if unknown. */
+  /** Some node with this limit had no room for blocks that end at or before the returned time; -Infinity if no cutoff is known. */
   fromMs(limit: string): number {
     return this.#heard.get(limit) ?? -Infinity
   }

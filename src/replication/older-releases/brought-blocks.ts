@@ -1,6 +1,6 @@
-// Releases before 0.3 cannot import blocks, so in a hive with such a member every node needs the blocks that this one had before it joined
-// (sealed-blocks.ts). This node asks each of the others to fetch them, and writes the file `told-‹node›` when that node has done so.
-// When no node needs the blocks, it removes the directory.
+// Releases before 0.3 cannot import blocks, so in a hive with such a member every node needs the blocks that this node had before it joined
+// (sealed-blocks.ts). This node asks each of the others to fetch them, and writes the file `told-‹node›` when that node has done so. When
+// no node needs the blocks, it removes the directory.
 //
 //   ‹data›/promhive/brought/{blocks/‹ULID›/…, told-‹node›}
 import { messageOf } from '../../base/errors.ts'
@@ -64,7 +64,7 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
   return stop
 }
 
-/** Returns the handler of those requests. It runs one at a time, because a node repeats a request that has timed out. */
+/** Returns the handler of `bring` requests. It handles one request at a time, because a node repeats a request that has timed out. */
 export function broughtBlocksReceiver(
   fetcher: ReplicaFetcher,
   { disk, dataDirectory }: Pick<BroughtBlocksDependencies, 'disk' | 'dataDirectory'>,

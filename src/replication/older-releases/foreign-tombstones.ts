@@ -22,7 +22,7 @@ export function setAsideUnreadBlocks(
   { disk, logger, dataDirectory }: Readonly<{ disk: Disk; logger: Logger; dataDirectory: string }>,
   blocks: readonly BlockMeta[],
 ): void {
-  // The other nodes may not have the blocks yet that this one has brought along
+  // The other nodes may not yet have the blocks that this node had before it joined
   if (listNumbered(disk, `${dataDirectory}/promhive/shards`).length > 0 || disk.exists(`${dataDirectory}/promhive/brought`)) return
   for (const { ulid } of blocks.filter(({ shard }) => shard === null)) {
     const path = `${dataDirectory}/outdated-${ulid}`

@@ -1,5 +1,5 @@
-// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data. The caller runs it
-// on this node.
+// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data. The caller runs the
+// command on this node.
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
@@ -11,9 +11,10 @@ import type { Peers } from './peers.ts'
 /**
  * Returns the responses by node name, and throws if a node fails. Unresponsive nodes are skipped. But `cleanTombstones` must erase deleted
  * samples from every disk, so it fails while a node is down. A snapshot or backup fails unless the live nodes, this one included, have all
- * shards between them. A backup also does without nodes that fail, such as one with a full disk: their response is the error.
- * So it is for a verification, which also names the nodes that are down in this way.
- * @param only the name of a single node to ask, even if it is unresponsive. Used to read the files of a backup from the node that has them.
+ * shards between them. A backup and a verification tolerate nodes that fail, for example with a full disk: the result has the error in
+ * place of such a node's response. A verification also returns an error for each node that is down.
+ * @param only the name of the only node that gets the request, even if it is unresponsive. Used to read the files of a backup from the node
+ * that has them.
  * @param own this node's work on the same order.
  */
 export async function orderOthers<Order extends AdminOrder>(

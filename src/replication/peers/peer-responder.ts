@@ -1,7 +1,7 @@
 // Handles HTTP requests from other nodes (protocols/bus/peer-message.ts). Most are passed on to other parts of the node, but file transfers
 // are served here. A transfer is a directory under ‹data›/promhive/outgoing with hard links to a replica's files, or with a block to
-// upload. The other node gets its id and list of files, reads the files in pieces, and then releases the transfer, which removes the
-// directory.
+// upload. The other node gets the transfer's id and list of files, reads the files in pieces, and then releases the transfer, which removes
+// the directory.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { every, type Clock } from '../../ports/clock.ts'
@@ -187,13 +187,13 @@ export class PeerResponder {
   }
 
   /**
-   * Writes the samples of some shards in a time window as blocks, and offers these as a transfer to the node that uploads to the bucket.
-   * Fails while this node has spooled records, because the window might lack their samples.
+   * Writes the samples of some shards in a time window as blocks, and offers the blocks as a transfer to the node that uploads to the
+   * bucket. Fails while this node has spooled records, because the window might lack their samples.
    */
   window({ shards, total, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
     const { own, disk, recordsSpooled } = this.#deps
     if (recordsSpooled() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
-    // Without a directory, because the disk may be full
+    // An empty transfer gets no directory, because the disk may be full
     if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
     return this.#newTransfer(async (directory) => {
       const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isLastAttempt: false }
@@ -202,7 +202,7 @@ export class PeerResponder {
     })
   }
 
-  /** Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks them. */
+  /** Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks the samples. */
   async extract({ shard, total, offset, span, key }: ExtractRequest): Promise<ExtractResponse> {
     const { own, workers, disk, membership } = this.#deps
     const caughtUp = { isLookedUp: true, isLastAttempt: false }

@@ -1,5 +1,6 @@
-// Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed peer too late. It is
-// therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or when a ping shows that the peer has restarted.
+// Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed peer too late. A
+// request is therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or when a ping shows that the peer has
+// restarted.
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -145,8 +146,9 @@ export class Peers {
 }
 
 /**
- * The bytes of query memory to reserve for each byte of the response to a request. They cover the body, the buffers that it outgrows while
- * it is received, and the decoded value. That value is much larger if it has an object for each series instead of columns.
+ * The bytes of query memory to reserve for each byte of the response to a request. The reservation covers the body, the buffers that are
+ * outgrown while receiving it, and the decoded value. The decoded value is much larger if it has an object for each series instead of
+ * columns.
  */
 function expansionOf(request: PeerRequest): number {
   if (request.kind !== 'ask') return 3

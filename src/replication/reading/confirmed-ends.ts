@@ -35,7 +35,7 @@ export class ConfirmedEnds {
     progress.end = Infinity
   }
 
-  /** The replica has all records that were written before this monotonic time. It is -Infinity until a confirmed end is reached. */
+  /** The monotonic time before which the replica has all records; -Infinity until a confirmed end is reached. */
   completeMs(shard: ShardId): number {
     return this.#of(shard).completeMs
   }

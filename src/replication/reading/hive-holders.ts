@@ -49,7 +49,7 @@ export interface OwnReplicas {
   view(shards: readonly ShardId[], revision: number): Promise<PeerView>
 }
 
-/** The delay before the poll for the last attempt. Most broken connections are restored within it. */
+/** The delay before the poll for the last attempt. Most broken connections are restored within this time. */
 const againMs = 250
 /** The timeout for polling a node that was recently unreachable. It must exceed `replyMs`, the time that the node may wait for NATS. */
 const pollUnresponsiveMs = 1_300
@@ -57,10 +57,13 @@ const pollUnresponsiveMs = 1_300
 const probeMs = 500
 /** How often the nodes of an unavailable shard are pinged, and how often an unreachable node is polled again. */
 const pingEveryMs = 5_000
-/** How long a query waits for those pings. It is short, because a request to a dead host takes seconds to fail. */
+/**
+ * How long a query waits for the pings of an unavailable shard's nodes. The wait is short, because a request to a dead host takes seconds
+ * to fail.
+ */
 const pingWaitMs = 250
 
-/** The shards to request from one node. `isOptional`: for some of them, it was preferred to a leader that could have responded. */
+/** The shards to request from one node. `isOptional`: for some shards, the node was preferred to a leader that could have responded. */
 type Share = {
   readonly node: NodeId
   readonly shards: ShardId[]
@@ -77,10 +80,10 @@ type View = Readonly<{
   partitioned: ReadonlySet<number>
   /** Shards for which NATS has confirmed the end of the log. */
   sure: ReadonlySet<number>
-  /** Shards whose log NATS has lost. Another replica may have more records, even one that the table no longer lists. */
+  /** Shards whose log NATS has lost. Another replica may have more records, even a replica that the table no longer lists. */
   lost: ReadonlySet<number>
   /**
-   * Shards whose last records may be known to no node. Their writer and the node that acked them may both have crashed, and have not
+   * Shards whose last records may be known to no node. The records' writer and the node that acked them may both have crashed, and have not
    * reached NATS since to learn where the log ends.
    */
   forgotten: ReadonlySet<number>
@@ -104,10 +107,11 @@ export class HiveHolders implements SeriesHolders {
   /** By shard: its leader, and when that node became the leader. */
   readonly #leaders: { node: NodeId; sinceMs: number }[] = []
   /**
-   * By shard: the in-sync replicas, and the wall time when one was last removed. The removed one may have had records that the rest lack.
+   * By shard: the in-sync replicas, and the wall time when one was last removed. The removed replica may have had records that the rest
+   * lack.
    */
   readonly #replicas: Readonly<{ ready: readonly NodeId[]; droppedMs: number }>[] = []
-  /** By node: until when queries avoid it, because a request could not reach it. */
+  /** By node: until when queries avoid the node after a request has failed to reach it. */
   readonly #unresponsiveUntilMs = new Map<number, number>()
   /** By node: when a poll for its view last failed. */
   readonly #polledMs = new Map<number, number>()
@@ -117,7 +121,7 @@ export class HiveHolders implements SeriesHolders {
    */
   readonly #lost = new Set<number>()
   readonly #choice: ReplicaChoice
-  /** Only leaders are read for a while after a follower has failed, because it fails every time while NATS does not respond. */
+  /** Only leaders are read for a while after a follower has failed, because followers keep failing while NATS does not respond. */
   #leadersOnlyUntilMs = -Infinity
   #pingedMs = -Infinity
   #probedMs = -Infinity
@@ -149,8 +153,8 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * Runs a storage operation on one replica of each shard. Without `gaps`, a shard that cannot be read throws UNAVAILABLE. With `gaps`, it
-   * is noted there, and the call throws only if nothing can be read or this process is fenced.
+   * Runs a storage operation on one replica of each shard. Without `gaps`, a shard that cannot be read throws UNAVAILABLE. With `gaps`,
+   * such a shard is noted as a gap, and the call throws only if nothing can be read or this process is fenced.
    */
   async requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps, index?: ReadIndex): Promise<A[]> {
     const responses: A[] = []
@@ -240,8 +244,8 @@ export class HiveHolders implements SeriesHolders {
     }
     followSplits()
     if (gaps !== undefined && lost.length > 0) appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
-    // A fenced process must not answer: a newer incarnation of its node may have samples that it lacks. No poll would reveal them, because
-    // both have the same node number.
+    // A fenced process must not answer: a newer incarnation of its node may have more samples. No poll would reveal those samples, because
+    // both processes have the same node number.
     if (this.#membership.fence !== null) throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
     if (responses.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
     return responses
@@ -278,8 +282,8 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * After a shard's log was lost and replaced, some nodes may owe it samples: they have them, but have yet to append them to the new log.
-   * Adds a gap if that affects the query's range. Returns whether the query must skip the shard, because it needs the whole range.
+   * After a shard's log was lost and replaced, some nodes may have samples that they have yet to append to the new log. Adds a gap if such
+   * samples may lie in the query's range. Returns whether the shard must be skipped, because the query needs the whole range.
    */
   #isOwed(shard: ShardId, gaps: Gaps): boolean {
     const untilMs = owedUntilMs(this.#membership, shard)
@@ -548,8 +552,8 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * Whether the planner may soon replace `node` as the shard's leader, because replicas are moving. If the leader were partitioned just
-   * then, it would not learn of the change, and would answer without the records that its successor acks.
+   * Whether the planner may soon replace `node` as the shard's leader, because replicas are moving. If the leader were partitioned at that
+   * moment, it would not learn of the change, and would answer without the records that its successor acks.
    */
   #mayMove(shard: ShardId, node: NodeId): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table

@@ -1,6 +1,6 @@
-// Collects the appends that a query must not see (src/storage/shared/isolation.ts). In a hive, every node writes, so each query
-// requests their lists. A list that was published in advance would hide samples that have been acknowledged since. The responses
-// also say how far the logs have come, which gives the query a read index without another request.
+// Collects the appends that a query must not see (src/storage/shared/isolation.ts). In a hive, every node writes, so each query requests a
+// list of unfinished appends from every node. A list that was published in advance would hide samples that have been acknowledged since.
+// The responses also say how far the logs have come, which gives the query a read index without another request.
 import type { Bus } from '../../../cluster/ports.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-report.ts'
@@ -40,7 +40,7 @@ export function isolationSource(
   }
   return async () => {
     const { table, isPartitioned } = membership
-    // The replicas of an older node would show their part of what the others hide
+    // Older nodes ignore isolation, so disable it until all are upgraded
     if (!allRead(table, recordFormats.isolation)) return { isolation: [] }
     if (isPartitioned) return { isolation: [own()] }
     const reports = new Map(await Promise.all(table.nodes.map(async ({ number }) => [number, await request(number)] as const)))
@@ -50,7 +50,7 @@ export function isolationSource(
   }
 }
 
-/** There is none unless all members have reported their progress, and agree on the table. */
+/** Returns undefined unless all members have reported their progress, and agree on the table. */
 function readIndex(
   { revision, nodes, rows }: Membership['table'],
   reports: ReadonlyMap<number, AppendReport | null>,

@@ -1,12 +1,12 @@
-// Chooses between the healthy replicas of a shard, in the first attempt of a read. In this order, it prefers a node that is not slow, one
-// in this node's zone, for a rule this node and then as few others as possible, and the shard leader. Queries of clients stay with the
-// leaders, because more nodes finish a large query sooner.
+// Chooses between the healthy replicas of a shard, in the first attempt of a read. The preferences, in order: a node that is not slow; a
+// node in this node's zone; for rules, this node and then as few other nodes as possible; the shard leader. Queries of clients stay with
+// the leaders, because more nodes finish a large query sooner.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
 
-/** A node is slow if a response takes `slowFactor` times as long for each shard as that of the quickest node, and `slowMs` more. */
+/** A node is slow if it takes `slowFactor` times as long as the quickest node would for as many shards, and `slowMs` more. */
 const slowFactor = 4
 const slowMs = 150
 /** After this time, a slow node is tried again. */
@@ -22,14 +22,14 @@ export class ReplicaChoice {
     this.#clock = clock
   }
 
-  /** Takes the durations of the parts of one read. */
+  /** Records how long each node took for its part of one read. */
   note(parts: readonly Readonly<{ node: NodeId; shards: number; ms: number }>[]): void {
     const shardMs = parts.reduce((least, { shards, ms }) => Math.min(least, ms / shards), Infinity)
     for (const { node, shards, ms } of parts)
       if (ms > slowFactor * shardMs * shards + slowMs) this.#slowUntilMs.set(node, this.#clock.monotonicMs() + avoidedMs)
   }
 
-  /** @param candidates for each shard, with its leader first. A shard without any gets no node. */
+  /** @param candidates for each shard, with its leader first. A shard without candidates gets no node. */
   choose(candidates: ReadonlyMap<ShardId, readonly NodeId[]>, wantsFewNodes: boolean): Map<ShardId, NodeId> {
     const { table, number } = this.#membership
     const nowMs = this.#clock.monotonicMs()
@@ -38,7 +38,7 @@ export class ReplicaChoice {
     const isNear = (node: NodeId): boolean => zone !== '' && nodeOf(table, node)?.zone === zone
     let open = [...candidates].flatMap(([shard, all]) => (all.length === 0 ? [] : { shard, nodes: prefer(prefer(all, isQuick), isNear) }))
     const chosen = new Map(open.map(({ shard, nodes }) => [shard, nodes[0]!]))
-    // Of equally good peers, each node takes the next after itself, so that they do not all take the same
+    // Of equally good peers, each node picks the next by number after itself, so that not all nodes pick the same peer
     const distance = (node: NodeId): number => (node - number) >>> 0
     while (wantsFewNodes && open.length > 0) {
       const replicas = Map.groupBy(open.flatMap(({ nodes }) => nodes), (node) => node) // prettier-ignore

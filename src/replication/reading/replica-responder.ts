@@ -1,7 +1,8 @@
 // Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the replica has applied
 // every record that the query must see: up to the offset that the caller names and, if the replica may lack acked records, up to the end of
-// the log, which it fetches from NATS. If it cannot ensure that, it throws UNAVAILABLE, and the caller (hive-holders.ts) tries another
-// replica. When all have failed, the caller makes a last attempt (`isLastAttempt`), which waits longer and is served even without NATS.
+// the log, which it fetches from NATS. If the replica cannot catch up, the responder throws UNAVAILABLE, and the caller (hive-holders.ts)
+// tries another replica. When all replicas have failed, the caller makes a last attempt (`isLastAttempt`), which waits longer and is served
+// even without NATS.
 //
 // The public methods are described at `OwnReplicas` in hive-holders.ts.
 import { encodeTable, firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
@@ -37,7 +38,7 @@ export type ReplicaResponderDependencies = Readonly<{
 
 /** How long a query waits for a replica to apply records or to finish a split. */
 const appliedWaitMs = 2_000
-/** The same wait in the caller's last attempt, unless this node is partitioned. */
+/** Replaces `appliedWaitMs` in the caller's last attempt, unless this node is partitioned. */
 const lastAttemptWaitMs = 10_000
 /** If a replica lags the known end of its log by more records than this, a query waits for it to catch up, except in the last attempt. */
 const behindMax = 20
@@ -77,7 +78,7 @@ export class ReplicaResponder implements OwnReplicas {
     const isSteady = (shard: ShardId): boolean => replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
     const led = shards.filter((shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLack(shard))
     const offsets = shards.map((shard) => this.written(shard))
-    // A restarted worker may have yet to apply again what it has acknowledged, so the known end of the log counts too
+    // A restarted worker may still be replaying records that were already acknowledged, so the known end of the log counts too
     for (const shard of led) offsets[shard] = Math.max(offsets[shard]!, workers.receivedTo(shard), hiveLog.end(shard))
     return { revision: table.revision, offsets, led }
   }
@@ -127,7 +128,7 @@ export class ReplicaResponder implements OwnReplicas {
     if (moved !== undefined)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
     // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with another modulus has other
-    // series, because of a split. The caller learns of the split from the table, and then asks for both parent and child.
+    // series, because of a split. The caller learns of the split from the table, and then requests both parent and child.
     const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
     if (split !== undefined) {
       await this.#waitWhile(isSplitting, waitMs)
@@ -198,7 +199,7 @@ export class ReplicaResponder implements OwnReplicas {
     return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }
 
-  /** Fetches the end of a shard's log. If that fails, it throws so that another replica is tried, or returns 0 in the last attempt. */
+  /** Fetches the end of a shard's log. On failure, throws so that another replica is tried, or returns 0 in the last attempt. */
   async #endOf(shard: ShardId, isLastAttempt: boolean): Promise<number> {
     const { hiveLog } = this.#deps
     try {

@@ -1,5 +1,6 @@
-// Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node that has one announces
-// it, every replica notes it as a loss, and replica-repair.ts fetches the replica's series from it. The node then removes the block.
+// Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node announces each foreign
+// block that it has, every replica notes the block as a loss, and replica-repair.ts fetches the replica's series from the block. The node
+// then removes the block.
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
@@ -20,12 +21,14 @@ export type BlockImportsDependencies = MeasuredSizesDependencies & Readonly<{ pe
 
 export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
 
-/** What an import adds to a replica. A `bound` is the size of the whole block, whose node is still measuring. */
+/** What an import adds to a replica. A `bound` is the size of the whole block, used while the block's node is still measuring. */
 type AddedSize = Readonly<{ kind: 'measured' | 'estimated' | 'bound'; bytes: number }>
 
-/** How long replicas remember an import after its block is gone, so that a late announcement does not start it again. */
+/** How long replicas remember an import after its block is gone, so that a late announcement does not restart the import. */
 const rememberMs = 4 * requestDeadlineMs
-/** How long a node with replicas pauses if no import is in progress. A new foreign block shows as their loss, which ends the pause. */
+/**
+ * How long a node with replicas pauses if no import is in progress. A new foreign block causes a loss, which ends the pause.
+ */
 const idleMs = 60_000
 /** How long imports that would displace older samples wait for the next node to join. */
 const growingMs = 15 * 60_000
@@ -41,15 +44,15 @@ export class BlockImports {
   readonly #deps: BlockImportsDependencies
   /** The newest state of each node, including this one. */
   readonly #states = new Map<NodeId, ImportState>()
-  /** Their blocks by key, because each poll looks up all of them for each shard. */
+  /** Each node's foreign blocks by key, because each poll looks up every block for each shard. */
   readonly #blocks = new Map<NodeId, ReadonlyMap<string, readonly ForeignBlock[]>>()
-  /** For imported and pending blocks that no member has: since when. */
+  /** By key of an imported or pending block: since when no member has had the block. */
   #goneSinceMs = new Map<string, number>()
   #idleUntilMs = -Infinity
   #grown = { nodes: 0, atMs: -Infinity }
   /** See `waitMs`. */
   #waitMs = 0
-  /** Whether the present wait is in the log. */
+  /** Whether a warning about the present wait has been logged. */
   #hasWarned = false
   /** The keys of the blocks that an operator wants imported although they do not fit. */
   readonly #accepted = new Set<string>()
@@ -64,12 +67,12 @@ export class BlockImports {
     deps.membership.holdDrainsBy((node) => this.#isNeeded(node))
   }
 
-  /** Replicas of older releases need the foreign blocks themselves. */
+  /** False while a member runs an older release, whose replicas read foreign blocks instead of importing them. */
   get isOn(): boolean {
     return allRead(this.#deps.membership.table, recordFormats.repairs)
   }
 
-  /** The live nodes that have a block: those with an intact one first, and among these this node. */
+  /** The live nodes that have a block: intact copies before damaged ones, and this node before others. */
   holders(key: string): Holder[] {
     const { membership } = this.#deps
     const rank = ({ node, block }: Holder): number => 2 * Number(block.isDamaged) + Number(node !== membership.number)
@@ -84,7 +87,7 @@ export class BlockImports {
     return this.#goneSinceMs.has(key)
   }
 
-  /** Whether a node may still have a foreign block. One that is known to have such a block gets time to restart. */
+  /** Whether a node may still have a foreign block. A node that is known to have such a block gets time to restart. */
   #isNeeded(node: NodeId): boolean {
     const { membership } = this.#deps
     if (!this.isOn) return false
@@ -94,8 +97,8 @@ export class BlockImports {
   }
 
   /**
-   * Whether imports wait for their sizes or for more nodes. The first nodes of a restored hive have more shards than they will keep, and
-   * if they imported these now, retention by size would delete history that fits in the end.
+   * Whether imports wait for their sizes or for more nodes. The first nodes of a restored hive have more shards than they will keep, and if
+   * they imported all these shards now, retention by size would delete history that fits in the end.
    */
   async awaitsRoom(): Promise<boolean> {
     const { logger } = this.#deps
@@ -120,7 +123,7 @@ export class BlockImports {
     return this.#waitMs
   }
 
-  /** Ends the wait for room. Returns whether there was one. */
+  /** Ends the wait for room. Returns whether imports were waiting. */
   async stopWaiting(): Promise<boolean> {
     if (!this.isOn || !(await this.awaitsRoom())) return false
     for (const { id } of this.#deps.workers.losses.all) this.#accepted.add(id)
@@ -128,8 +131,9 @@ export class BlockImports {
   }
 
   /**
-   * Blocks that exceed the limit by themselves come from a larger hive, and wait without a deadline. Others must not, because a hive
-   * whose history is limited by size is always nearly full. Negative if the deadline has passed.
+   * The remaining time to wait for room. Blocks that exceed the limit by themselves come from a larger hive, and wait without a deadline.
+   * Other blocks have a deadline, because a hive whose history is limited by size is always nearly full. Negative if the deadline has
+   * passed.
    */
   async #roomWaitMs(): Promise<number | 'measuring'> {
     const { membership, workers, clock } = this.#deps
@@ -141,7 +145,8 @@ export class BlockImports {
     }
     const held = [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
     const parts = new Set([...held.map(String), ...pending.map(({ shard, id }) => `${shard} ${id}`)])
-    // The decision stands until the end, because halfway the samples that two blocks share would count as both stored and pending.
+    // The decision stands until all imports have ended, because in between the samples that two blocks share would count as both stored and
+    // pending.
     if (limitBytes >= this.#fitting.limitBytes && parts.isSubsetOf(this.#fitting.parts)) return 0
     const added = pending.map((loss) => this.#addedBy(loss))
     const addedBytes = added.reduce((sum, { bytes }) => sum + bytes, 0)
@@ -187,7 +192,10 @@ export class BlockImports {
     return { kind: 'measured', bytes: sizes.bytes.find(([its]) => its === shard)?.[1] ?? 0 }
   }
 
-  /** The foreign blocks to which a deletion applies: all that a live node knows, and others that have arrived before, by any clock. */
+  /**
+   * The foreign blocks to which a deletion applies: all blocks that a live node knows, and any other block that has arrived earlier, with a
+   * tolerance for differing clocks.
+   */
   async presentBlocks(): Promise<Required<Pick<BatchDeletion, 'imports' | 'arrivedBeforeMs'>>> {
     const arrivedBeforeMs = Math.floor(this.#deps.clock.nowMs()) - toleranceMs
     const states = await this.#exchangeWithLive([])
@@ -195,7 +203,7 @@ export class BlockImports {
     return { imports: [...new Set([...states.flatMap(keysOf), ...held])].filter((key) => !this.isGone(key)), arrivedBeforeMs }
   }
 
-  /** Passes deletions to the live nodes, so that their backups have them at once, even if they follow no log. */
+  /** Passes deletions to the live nodes, so that backups include the deletions at once, even on nodes that follow no log. */
   async announce(deletions: readonly BatchDeletion[]): Promise<void> {
     await this.#exchangeWithLive(deletions)
   }
@@ -278,7 +286,7 @@ export class BlockImports {
     return this.#deps.membership.table.rows.every(({ ready }, shard) => ready.length > 0 && ready.every((node) => has(node, shard)))
   }
 
-  /** After this, the same block can be imported again, for example to undo a deletion. */
+  /** Forgets the imports of blocks that no member has. The same block can then be imported again, for example to undo a deletion. */
   async #forget(gone: readonly string[]): Promise<void> {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#goneSinceMs = new Map(gone.map((key) => [key, this.#goneSinceMs.get(key) ?? nowMs]))

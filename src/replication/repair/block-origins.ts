@@ -1,7 +1,9 @@
-// Tells the blocks of this hive's shards from those of another Promhive, whose shards have the same numbers but other series. A hive
-// writes its identity into its blocks. Others with a shard become foreign blocks, and are imported (docs/internals/repair.md#imports).
+// Distinguishes the blocks of this hive's shards from those of another Promhive, whose shards have the same numbers but other series. A
+// hive writes its identity into its blocks. Blocks with a shard number but without this identity become foreign blocks, and are imported
+// (docs/internals/repair.md#imports).
 //
-// The manifests cannot tell them apart: they also lack the remains of a removed replica, which may have samples that were deleted since.
+// Absence from the manifests does not identify a foreign block: the leftover blocks of a removed replica are absent too, and may have
+// samples that were deleted since.
 import { messageOf } from '../../base/errors.ts'
 import { ifUsable } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -24,9 +26,9 @@ export function claimBlocks(disk: Disk, directory: string, hive: string): void {
 
 export class BlockOrigins {
   readonly #deps: BlockOriginsDependencies
-  /** The size and time of the meta.json of each block that needs nothing, so that it is read again only if it is replaced. */
+  /** The size and time of the meta.json of each block that needs no conversion, so that the file is read again only if it is replaced. */
   #checked = new Map<string, string>()
-  /** For the rest: the sizes and times of their files, and in how many scans in a row these have not changed. */
+  /** For blocks to convert: the sizes and times of their files, and the number of consecutive scans that found them unchanged. */
   #found = new Map<string, Readonly<{ files: string; scans: number }>>()
 
   constructor(deps: BlockOriginsDependencies) {
@@ -43,7 +45,7 @@ export class BlockOrigins {
     this.#scan(0)
   }
 
-  /** Scans at regular intervals. Returns a function that stops this. */
+  /** Scans at regular intervals. Returns a function that stops the scans. */
   watch(clock: Clock, onConverted: () => void): () => void {
     return every(clock, scanEveryMs, () => this.#scan(1) && onConverted())
   }

@@ -1,6 +1,6 @@
-// Replaces damaged blocks by their samples in the bucket, on a single server and where no replica can (docs/internals/repair.md).
-// That the bucket has a block's time does not prove that it has all its samples, and the proof needs the block's meta.json. So it is
-// recorded while the block is intact.
+// Replaces damaged blocks by their samples in the bucket, on a single server and where no replica can (docs/internals/repair.md). A bucket
+// that covers a block's time range may still lack some of the block's samples. Proving completeness needs the block's meta.json, so the
+// proof is recorded while the block is intact.
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -30,7 +30,7 @@ export type BucketRepairDependencies = Readonly<{
   client: Pick<HistoryClient, 'call'>
   state: HistoryState
   status: () => HistoryStatus
-  /** Those of the storage's blocks whose samples are all in the bucket. */
+  /** Selects the blocks whose samples are all in the bucket. */
   uploaded: (blocks: readonly StoredBlock[]) => StoredBlock[]
   /** Fetches the deletions that other nodes know; null on a single server. */
   pull: (() => Promise<void>) | null
@@ -42,7 +42,7 @@ export type BucketRepairDependencies = Readonly<{
   logger: Logger
 }>
 
-/** Another replica is the cheaper source, so it gets this much time. */
+/** How long to wait for a repair from another replica, which is cheaper than one from the bucket. */
 const replicaFirstMs = 20_000
 const retryMs = 5 * 60_000
 
@@ -58,7 +58,7 @@ export class BucketRepair {
     deps.disk.remove(deps.directory)
   }
 
-  /** Makes the attempts that are due, or with `isUrgent` all. Failures are logged, and leave their losses. */
+  /** Makes the attempts that are due, or all attempts if `isUrgent`. A failure is logged, and its loss remains. */
   run(isUrgent: boolean): Promise<void> {
     const { clock, logger, pull } = this.#deps
     const warn = (block?: string) => (thrown: unknown) =>
@@ -101,7 +101,7 @@ export class BucketRepair {
     const inBucket = union(status().ownBlocks.map(rangeOf))
     const added = uploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
       .filter(({ ulid }) => !known.has(ulid))
-      // Samples that only the bucket has may be deleted ones: release 0.2 did not pass its deletions on
+      // Samples that only the bucket has may have been deleted locally: release 0.2 did not write its deletions to the bucket
       .filter((meta) => !touches(state.coverage.uncovered, rangeOf(meta)))
       // The bucket's own retention may have removed the beginning
       .filter((meta) => touches(inBucket, rangeOf(meta)) && inBucket[0]!.startMs <= meta.minTime)
@@ -142,7 +142,7 @@ export class BucketRepair {
       logger.warn({ block: id, range: printSpan(span) }, 'The bucket may lack samples of a damaged block: the warnings stay')
       return 'incomplete'
     }
-    // The end of the first loss sets the block aside, so all shards must have their samples by then
+    // Ending the first loss sets the damaged block aside, so all shards must be filled before any loss ends
     for (const { shard } of this.#lossesOf(id))
       await workers.requestOwner(shard, repairOperations.install, { shard, id, path: null, rest: null })
     await workers.requestAll(operations.maintain, null)
@@ -151,8 +151,9 @@ export class BucketRepair {
   }
 
   /**
-   * A block that is marked and removed is not uploaded again, and its gap looks like a time without samples. The number of samples
-   * tells them apart, unless a deletion or a split has lowered it. Then the sources do, which compactions and purges preserve.
+   * A block that is marked and removed is not uploaded again, and its gap looks like a time without samples. The sample count distinguishes
+   * the two cases, unless a deletion or a split has lowered the count. In that case the sources are compared, which compactions and purges
+   * preserve.
    */
   #isComplete({ shard, ranges, hasGaps, sources = [], samples, deletions }: UploadedBlock, copied: number): boolean {
     const { state, status, workers, firstShards } = this.#deps
@@ -163,7 +164,7 @@ export class BucketRepair {
     return (samples !== null && copied >= samples) || (hasAllBlocks && (samples === null || hasSplit || hasDeleted))
   }
 
-  /** Returns the number of samples that it has copied. */
+  /** Returns the number of copied samples. */
   async #fill(shard: number, { ulid: id, ranges }: UploadedBlock, { startMs, endMs }: Loss): Promise<number> {
     const { workers, client, state, firstShards, directory, disk } = this.#deps
     const { deletions, target } = state
@@ -172,7 +173,7 @@ export class BucketRepair {
     makeDurableDirectory(disk, directory)
     try {
       await client.call('extract', { shard, modulus, generation: modulus > firstShards ? modulus : 1, ranges, directory })
-      // The loss collects the deletions since it began, but the replica may have been replaced meanwhile
+      // A loss collects all deletions since it was noted, but the replica may have been replaced meanwhile
       if (state.deletions !== deletions || state.target !== target)
         throw new PromhiveError('UNAVAILABLE', 'samples were deleted, or the external labels have changed')
       let samples = 0

@@ -33,7 +33,7 @@ export class MeasuredSizes {
     this.#directory = directory
   }
 
-  /** The block as other nodes get it. */
+  /** The block with its measured sizes, as it is announced to other nodes. */
   announced(block: ForeignBlock): ForeignBlock {
     if (this.#deps.limitBytes() === 0) return block
     const sizes = this.#sizes.get(this.#idOf(block))
@@ -41,7 +41,7 @@ export class MeasuredSizes {
     return { ...block, sizes, bytes: sizes.bytes.reduce((sum, [, bytes]) => sum + bytes, 0) }
   }
 
-  /** Measures all blocks if one is new, because it may have duplicates of the others. This takes long, and never fails. */
+  /** Measures all blocks if any is new, because a new block may duplicate samples of the others. Takes long, and never rejects. */
   async measure(blocks: readonly ForeignBlock[]): Promise<void> {
     const { membership, workers, clock, logger, limitBytes } = this.#deps
     const ids = new Map(blocks.map((block) => [this.#idOf(block), block.key]))

@@ -1,4 +1,4 @@
-// The losses for which replicas have refused one query. The query avoids these replicas, and returns to one only if no other is left.
+// The losses for which replicas have refused one query. The query avoids these replicas, and reads such a replica only if no other is left.
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
@@ -12,7 +12,7 @@ export class QueryLosses {
     this.#gaps = gaps
   }
 
-  /** Returns whether a node's error is such a refusal. */
+  /** Returns whether a node's error is a refusal because of losses. */
   note(node: NodeId, thrown: unknown): boolean {
     const losses = lossesOf(thrown)
     this.#byNode.set(node, [...(this.#byNode.get(node) ?? []), ...losses])

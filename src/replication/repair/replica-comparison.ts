@@ -1,5 +1,5 @@
-// Compares the blocks of two replicas, to find a loss that has left no damaged file behind, such as one from before there were manifests.
-// Replicas usually have the same blocks, which their summaries show. Only where these differ do both count their samples.
+// Compares the blocks of two replicas, to find a loss that has left no damaged file behind, such as a loss from before manifests existed.
+// Replicas usually have the same blocks, which their summaries show. Samples are counted only in the ranges where the summaries differ.
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { operationRequest } from '../peers/operation-request.ts'
@@ -21,7 +21,7 @@ export type ReplicaComparisonDependencies = Readonly<{
   peers: Pick<Peers, 'request'>
 }>
 
-/** `blocks` describes those of both replicas in the range, and changes when they do. */
+/** `blocks` describes the blocks of both replicas in the range, and changes whenever a block does. */
 type Difference = TimeSpan & Readonly<{ blocks: string }>
 
 export class ReplicaComparison {
@@ -52,7 +52,8 @@ export class ReplicaComparison {
         return settled.startMs <= span.startMs && settled.endMs >= span.endMs && !losses.some((loss) => overlaps(loss, span))
       }
       if (!isComparable(before)) continue
-      // The other replica counts first. This one then has all records that the other had, and no deletion that the other lacked.
+      // The other replica counts first. When the local replica counts, it then has all records that the other had, and no deletion that the
+      // other lacked.
       const other = await this.#request(node, repairOperations.countSamples, { shard, span })
       if (!isComparable(await this.summary(shard, number))) continue
       const own = await this.#request(number, repairOperations.countSamples, { shard, span })
@@ -76,7 +77,9 @@ export class ReplicaComparison {
   }
 }
 
-/** The ranges in which the other replica has a block that this one has not, within the settled times of this one. Oldest first. */
+/**
+ * The ranges in which the other replica has a block that the local replica lacks, within the local replica's settled times. Oldest first.
+ */
 function differences(own: ReplicaSummary, other: ReplicaSummary): Difference[] {
   const print = ({ ulid, samples, tombstones }: BlockSummary): string => `${ulid} ${samples} ${tombstones}`
   const known = new Set(own.blocks.map(print))

@@ -1,4 +1,4 @@
-// Keeps this node's in-sync replicas complete (docs/internals/repair.md). For each one it does what is due, in this order:
+// Keeps this node's in-sync replicas complete (docs/internals/repair.md). For each replica, the steps that are due run in this order:
 //
 //   scrub ─▶ fetch the samples of each loss from another node ─▶ compare with the other replicas ─▶ list it as verified in the table
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
@@ -37,14 +37,14 @@ class Progress {
   isBusy = false
   /** The replica's `movesOf` at its last scrub. A new copy has the damage of its source. */
   scrubbedMoves = 0
-  /** Whether it was scrubbed since the planner asked for that. */
+  /** Whether the replica was scrubbed since the planner requested a verification. */
   isScrubbed = false
   /** The number of attempts in a row that have failed or left losses, and the time of the next one. */
   attempts = 0
   dueMs = -Infinity
-  /** What the last attempt depended on. If that changes, the next one need not wait. */
+  /** What the last attempt depended on. If the inputs change, the next attempt need not wait. */
   inputs = ''
-  /** By loss: the sources that have given what they had, each with its state at that time. */
+  /** By loss: the sources from which all available samples were fetched, each with its state at that time. */
   readonly exhausted = new Map<string, Set<string>>()
 }
 
@@ -180,7 +180,7 @@ export class ReplicaRepair {
     return this.#lossesOf(shard).every(({ id }) => awaitsRoom && imports.holders(id).length > 0)
   }
 
-  /** Repairs one range after the other, so that the disk has the duplicates of only one at a time. */
+  /** Repairs one range after the other, so that the disk holds the duplicate samples of only one range at a time. */
   async #compare(shard: ShardId, node: NodeId): Promise<void> {
     const { membership, workers, replicas, logger } = this.#deps
     const moves = replicas.movesOf(shard)
@@ -193,7 +193,7 @@ export class ReplicaRepair {
     }
   }
 
-  /** Answers the planner, if it waits to remove another replica of the shard. */
+  /** Records in the table whether the replica is verified, if the planner is waiting to remove another replica of the shard. */
   async #list(shard: ShardId, isVerified: boolean): Promise<void> {
     const { membership } = this.#deps
     const { number } = membership
@@ -237,7 +237,7 @@ export class ReplicaRepair {
     const moves = replicas.movesOf(shard)
     const span = { startMs, endMs }
     const directory = `${this.#root}/${shard}`
-    // Waits for the end of the log, whose deletions would otherwise apply to a block that arrived after them
+    // Catch up with the log first. Otherwise older deletions in the log would apply to a block that arrived after them
     if (key !== undefined) await this.#comparison.summary(shard, membership.number)
     const about = { shard, total: membership.table.rows.length, offset: workers.appliedTo(shard) }
     makeDurableDirectory(disk, this.#root)
@@ -277,7 +277,10 @@ export class ReplicaRepair {
   }
 }
 
-/** The smallest range that includes all times of `span` that are also in one of the others, which overlap it; null if there are none. */
+/**
+ * The smallest range that includes all times of `span` that are also in one of `others`, which all overlap `span`; null if `others` is
+ * empty.
+ */
 function commonPart(span: TimeSpan, others: readonly TimeSpan[]): TimeSpan | null {
   if (others.length === 0) return null
   return {

@@ -1,6 +1,6 @@
-// Reports records that were permanently lost together with a shard's log: as an error in the log, and for the cluster API and tool.
-// So that one incident gives one error, only the planner logs it, and only after no further loss has been recorded for `logAfterMs`.
-// A node does not log losses from before its start; the API and the metrics keep showing them.
+// Reports records that were permanently lost together with a shard's log: as an error in the log, and for the cluster API and tool. So that
+// one incident gives one error, only the planner logs the incident, and only after no further loss has been recorded for `logAfterMs`. A
+// node does not log losses from before its start; the API and the metrics keep showing them.
 import type { Logger } from '../../base/logger.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import { goneOf } from '../../../cluster/placement/later-logs.ts'
@@ -13,7 +13,7 @@ export type DataLossLoggerDependencies = Readonly<{ membership: Membership; cloc
 
 /**
  * For this many checks, the other nodes stand by in case the planner dies before it has logged a loss. The planner's own check may come one
- * interval later than theirs, and its death takes less than another to notice.
+ * interval later than theirs, and noticing its death takes less than one more interval.
  */
 const standbyChecks = 3
 

@@ -1,10 +1,10 @@
 // Rescues the samples of a diverged replica before it is replaced (shard-replicas.ts). The replica has applied records that the shard's
-// current log lacks, so their samples are read from it and appended to that log, from which all replicas get them.
+// current log lacks, so their samples are read from the replica and appended to the current log, from which all replicas get them.
 //
 // The storage does not know which record a sample came from, only the oldest timestamp among the samples that arrived after an offset. So
-// all samples from that timestamp on are appended, including those that the other replicas already have. Duplicates have no effect.
-// The deletions of those records go first, and samples that the hive has deleted in the meantime are left out.
-// A repair's block would be simpler, but remote write reads only the log.
+// all samples from that timestamp on are appended, including those that the other replicas already have. Duplicates have no effect. The
+// deletions in the missing records are appended first, and samples that the hive has deleted in the meantime are left out. A repair's block
+// would be simpler, but remote write reads only the log.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../model/appender.ts'
 import { labelsKey } from '../../model/labels.ts'
@@ -23,7 +23,7 @@ import type { TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 
 export type HandOverDependencies = Readonly<{ workers: StorageWorkers; holders: SeriesHolders; appender: LogAppender; clock: Clock }>
 
-/** The length of the time range that one request reads. It limits memory, because a request reads all series of the shard. */
+/** The length of the time range that one request reads. Limits memory, because a request reads all series of the shard. */
 const spanMs = 60_000
 const samplesPerBatch = 5_000
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]

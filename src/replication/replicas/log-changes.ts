@@ -8,7 +8,8 @@
 //   base    The last offset of the replica that it continues from. If that replica is down or lost before another one follows the new log,
 //           the log gets a new base from a remaining replica.
 //
-// The child of a split gets its first log in the same way: its replicas stop at an offset in the parent's log, and one of them starts it.
+// The child of a split gets its first log in the same way: its replicas stop at an offset in the parent's log, and one of them starts the
+// child's log.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -34,7 +35,7 @@ export type LogChangesDependencies = Readonly<{
   nextLog?: typeof nextLog
   logger: Logger
   request: Peers['request']
-  /** Writes this node's replica to its disk; false if this fails. */
+  /** Writes this node's replica to its disk; false on failure. */
   save: (shard: ShardId) => Promise<boolean>
   /** The offset of this node's last acked record that it no longer keeps, and therefore cannot resend. */
   discardedTo: (shard: ShardId) => number
@@ -136,7 +137,7 @@ export class LogChanges {
       const parent = this.#deps.parentOf(shard)
       const log = { first: this.#nextLog(Math.max(replica.offset, logOf(row))), splitMs: Math.max(0, Math.round(clock.nowMs())) }
       // This node's replica of the parent is outdated, so the offset at which the in-sync replicas split is unknown here. No replica ends
-      // at base 0, so none will switch to the child's log at first, and `#poll` chooses a base as it does for a lost log.
+      // at base 0, so no replica will switch to the child's log at first, and `#poll` chooses a base as it does for a lost log.
       if (parent === 'outdated') return withChild(table, { ...log, base: 0 })
       const isBase = parent === 'split' && row.ready.includes(membership.number) && sharedUntil(row, replica) === replica.offset
       return isBase ? withChild(table, { ...log, base: replica.offset }) : null
@@ -173,8 +174,8 @@ export class LogChanges {
     // Among the nodes with the most records, the first in the table starts the log.
     const isBehind = others.positions.some(({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore))
     const isWaiting = (others.isUnresponsive && waitedMs < absentPeerMs) || (isBehind && waitedMs < takeOverMs)
-    // If no in-sync replica responds for `lostMs`, one that is not in-sync, such as a learner's, may start the log. But a partial replica
-    // must not: in-sync replicas that return later would be dropped, and the older records that only they have would be lost.
+    // If no in-sync replica responds for `lostMs`, a replica that is not in-sync, such as a learner's, may start the log. But a partial
+    // replica must not: in-sync replicas that return later would be dropped, and the older records that only they have would be lost.
     const isPartial = row.partial?.includes(membership.number) === true
     const isLeft = row.ready.includes(membership.number) || (!isPartial && others.positions.length === 0 && waitedMs > lostMs)
     if (isWaiting || !isLeft) return undefined
@@ -218,7 +219,7 @@ export class LogChanges {
   }
 
   /**
-   * Determines which records are permanently lost if the log continues from a replica that ends at `offset`: later ones that were acked,
+   * Determines which records are permanently lost if the log continues from a replica that ends at `offset`: later records that were acked,
    * but that their writers can no longer resend. Undefined if no loss is known.
    * @param base 0 for a new log. If an existing log gets a new base, its previous base: the records from `offset` up to there are lost.
    */
@@ -232,9 +233,9 @@ export class LogChanges {
 
   /**
    * Whether this replica may begin to follow a new log, and create the log's stream if that is missing. A missing stream may have existed
-   * before: NATS may have lost it after another replica had read from it. A second stream would have different records at the same offsets,
-   * which that replica would skip. So only an in-sync replica creates the stream, and only if all other in-sync replicas confirm that they
-   * have read no record of the log.
+   * before: NATS may have lost the stream after another replica had read records from it. A second stream would have different records at
+   * the same offsets, which that replica would skip. So only an in-sync replica creates the stream, and only if all other in-sync replicas
+   * confirm that they have read no record of the log.
    */
   async #mayBegin(shard: ShardId, row: TableRow): Promise<boolean> {
     const { membership, clock } = this.#deps
@@ -259,7 +260,10 @@ export class LogChanges {
     )
   }
 
-  /** Asks the nodes in `only` about a shard; by default all other nodes that are alive or have an in-sync or partial replica of it. */
+  /**
+   * Requests the views of a shard from the nodes in `only`; by default from all other nodes that are alive or have an in-sync or partial
+   * replica of it.
+   */
   async #others(shard: ShardId, { ready, partial = [] }: TableRow, only?: readonly NodeId[]): Promise<Others> {
     const { membership, request } = this.#deps
     const { number, table } = membership
@@ -305,6 +309,6 @@ export function sharedUntil(row: TableRow, { log, offset }: ReplicaPosition): Of
   if (log === logOf(row)) return offset
   const logs = [{ first: 1, base: 0 }, ...(row.logs ?? [])]
   const at = logs.findIndex(({ first }) => first === log)
-  // The table does not list this log, so the current one may lack all of the replica's records.
+  // The table does not list this log, so the current log may lack all of the replica's records.
   return at < 0 ? 0 : Math.min(offset, logs[at + 1]!.base)
 }

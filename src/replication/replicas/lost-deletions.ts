@@ -1,5 +1,6 @@
-// Repeats the deletions that were lost with a shard's log. Each deletion goes to all shards, so the ledger of another one usually has it,
-// even if the replica that had applied it never returns (hand-over.ts). Shards skip the repeats of deletions that they have.
+// Repeats the deletions that were lost with a shard's log. Each deletion goes to all shards, so another shard's ledger usually lists a lost
+// deletion, even if the replica that had applied it never returns (hand-over.ts). A shard ignores a repeated deletion that it has already
+// applied.
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { ShardId } from '../../model/ids.ts'
@@ -14,7 +15,10 @@ export type LostDeletionsDependencies = Readonly<{ workers: StorageWorkers; hold
 
 /** The other shards are recovering too, so their ledgers are read several times. */
 const waitsMs = [2_000, 10_000, 60_000, 600_000]
-/** How long a deletion may have waited for the log. Older ones may be missing only because release 0.3 has applied them. */
+/**
+ * How long a deletion may have waited for the log. An older deletion may be missing from a ledger merely because it was applied under
+ * release 0.3.
+ */
 const spooledMsMax = 3_600_000
 
 /** To be called when this node's replica begins to follow a new log. */

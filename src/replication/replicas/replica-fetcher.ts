@@ -25,7 +25,7 @@ export type ReplicaFetcherDependencies = Readonly<{
   dataDirectory: string
   hive: string
   bytesPerSecond: number
-  /** Whether replicas import their series from foreign blocks, so that these need not be copied. */
+  /** Whether replicas import their series from foreign blocks, so that foreign blocks need not be copied. */
   importsBlocks: () => boolean
   workers: StorageWorkers
 }>
@@ -118,8 +118,8 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Keeps the blocks of the old replica for whose times the new one has a loss, because they may be the only intact copy. They join the new
-   * replica if `isUsable`, and are otherwise set aside.
+   * Keeps the blocks of the old replica in time ranges where the new replica has a loss, because they may be the only intact copy. The
+   * blocks join the new replica if `isUsable`, and are otherwise set aside.
    */
   #rescue(shard: ShardId, directory: string, { losses }: Manifest, isUsable: boolean): void {
     const { disk, dataDirectory } = this.#deps

@@ -5,7 +5,7 @@ import { setup } from 'xstate'
 
 /**
  * What the table lists the node for in this shard. `ready`: an in-sync replica. `learning`: a learner. `partial`: a partial replica, while
- * all in-sync ones are down. `spare`: a partial replica, although a node with an in-sync one is alive again.
+ * all in-sync ones are down. `spare`: a partial replica, although a node with an in-sync replica is alive again.
  */
 export type Role = 'ready' | 'learning' | 'partial' | 'spare' | 'none'
 /**
@@ -15,7 +15,7 @@ export type Role = 'ready' | 'learning' | 'partial' | 'spare' | 'none'
  */
 export type Held = 'nothing' | 'outdated' | 'former' | 'current'
 
-/** `mayCopy`: the node is below its limit of simultaneous work on replicas and, if this replica is a new one, has room for it. */
+/** `mayCopy`: the node is below its limit of simultaneous work on replicas and has room for the replica if that is new. */
 type Reconcile = Readonly<{ type: 'reconcile'; role: Role; held: Held; mayCopy: boolean }>
 
 const when = (guard: (event: Reconcile) => boolean) => ({ guard: ({ event }: Readonly<{ event: Reconcile }>) => guard(event) })
@@ -45,7 +45,7 @@ export const replicaMachine = setup({ types: { events: {} as Reconcile | Readonl
     demoting: moving,
     // Builds a partial replica from the records that the log still has.
     startingPartial: moving,
-    // Removes the partial replica from the table if an in-sync one has caught up. The partial one keeps serving queries during the check.
+    // Removes the partial replica from the table if an in-sync replica has caught up. The partial replica serves queries during the check.
     yielding: { on: { reconcile, done: 'idle' } },
     // Deletes a replica that the table no longer lists.
     dropping: moving,

@@ -1,6 +1,6 @@
 // Keeps a node from copying a replica for which it has no memory or disk space. When a node is lost, the remaining nodes take over its
-// replicas. If they are already full, they would run out of memory and fail too, or delete history. So the shards stay at fewer replicas
-// until there is room or the lost node returns.
+// replicas. Nodes that are already full would run out of memory and fail too, or delete history. So the shards stay at fewer replicas until
+// there is room or the lost node returns.
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { ShardId } from '../../model/ids.ts'
@@ -44,7 +44,7 @@ export class ReplicaRoom {
     const { table, number } = membership
     const bytesMax = nodeOf(table, number)?.headBytes || Infinity
     const held = table.rows.filter((_, its) => workers.holds(its)).length
-    // All shards are about equally large, so each new replica is estimated at the average size of those that this node has.
+    // All shards are about equally large, so each new replica is estimated at the average size of this node's replicas.
     const addedBytes = (workers.headBytes / Math.max(1, held)) * (copying.length + 1)
     const hasMemory = workers.headBytes + addedBytes <= bytesMax || addedBytes <= workers.freeBytes() * freeShare
     if (hasMemory && diskRoom.admits([shard, ...copying])) return true
@@ -54,7 +54,7 @@ export class ReplicaRoom {
       else
         logger.warn({ shard, head_bytes: workers.headBytes }, 'The memory limit leaves no room for another replica: add a node, or memory')
     }
-    // The planner knows the disk space, and looks for another node if this one withdraws. It does not know the free memory.
+    // The planner knows the disk space, and picks another node if this node withdraws. The planner does not know the free memory.
     void this.#wait(shard, hasMemory ? 0 : table.copies)
     return false
   }
@@ -72,7 +72,7 @@ export class ReplicaRoom {
     this.#retry()
   }
 
-  /** Returns the row without this node as a learner; null if it is not one, or if the shard has too few live in-sync replicas. */
+  /** Returns the row without this node as a learner; null if this node is no learner, or if the shard has too few live in-sync replicas. */
   #withdrawn(row: TableRow, inSyncMin: number): TableRow | null {
     const { membership } = this.#deps
     const { table, number } = membership

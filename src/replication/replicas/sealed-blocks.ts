@@ -1,6 +1,6 @@
-// Seals a data directory: turns all its samples into foreign blocks, which a hive can read however it divides its series into shards. A
-// node does this when it joins a hive with data of its own, whether it ran alone before or was a member of a displaced hive. There are two
-// steps, and each can be repeated after a crash:
+// Seals a data directory: turns all its samples into foreign blocks, which a hive with any number of shards can read. A node does this when
+// it joins a hive with data of its own, whether it ran alone before or was a member of a displaced hive. There are two steps, and each can
+// be repeated after a crash:
 //
 //   seal        writes the blocks to promhive/sealed.tmp, and renames that to promhive/sealed
 //   startOver   removes the old blocks and the other files in promhive/, and renames promhive/sealed to promhive/brought
@@ -35,7 +35,7 @@ export async function seal(deps: SealDependencies, write: (directory: string) =>
   makeDurableDirectory(disk, blocks)
   await write(blocks)
   const origin = await deps.origin()
-  // The deletions of a server that has never had a bucket must not reach that of the hive
+  // The deletions of a server that has never had a bucket must not reach the hive's bucket
   if (origin !== null && origin.labels.length > 0) writeOrigin(disk, unfinished, origin)
   finishSteps(makeForeign(disk, blocks, dataDirectory, () => random.bytes(8).join()))
   // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in promhive/brought to be

@@ -3,8 +3,8 @@
 // log, replace an outdated one, or drop one that is no longer assigned. Failed work is retried.
 //
 // When NATS loses a shard's log, a new log continues from one replica (log-changes.ts). The newest log in the table is the current log. A
-// replica is outdated if it cannot follow that log, because their records differ or the log was trimmed past the replica. Before it is
-// replaced, it writes the samples that only it has to the current log.
+// replica is outdated if it cannot follow that log, because their records differ or the log was trimmed past the replica. Before an
+// outdated replica is replaced, the samples that only it has are written to the current log.
 import { logOf, totalOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -48,7 +48,7 @@ export type ShardReplicasDependencies = Readonly<{
 
 type Replica = {
   readonly life: LifeCycle<typeof replicaMachine>
-  /** Counts attempts to create, replace or drop the replica, so that a query can detect that one began while it was reading. */
+  /** Counts attempts to create, replace or drop the replica, so that a query can detect an attempt that began during its read. */
   moves: number
   isOutdated: boolean
   /** A call of `#report` is in progress. */
@@ -152,8 +152,9 @@ export class ShardReplicas {
     const { membership } = this.#deps
     const { number } = membership
     if (ready.includes(number)) return 'ready'
-    // A node that is listed both as a learner and for a partial replica builds the partial one first, because a learner needs a live node
-    // to copy from. It stays a learner if it holds an outdated replica or one of a replaced log, which may be the most complete one left.
+    // A node that is listed both as a learner and for a partial replica builds the partial replica first, because a learner needs a live
+    // node to copy from. The node stays a learner if its replica is outdated or follows a replaced log, because that replica may be the
+    // most complete one left.
     if (learning.includes(number) && (!partial.includes(number) || held === 'outdated' || held === 'former')) return 'learning'
     if (!partial.includes(number)) return 'none'
     return ready.some((node) => membership.isAlive(node)) ? 'spare' : 'partial'
@@ -181,7 +182,7 @@ export class ShardReplicas {
       if (this.isMoving(shard)) return
       const { life } = this.#of(shard)
       const role = this.#roleIn(row, held)
-      // In a large hive, a node has nothing to do with most shards, so skip the work below for these.
+      // In a large hive, a node has nothing to do with most shards, so skip the work below for such shards.
       if (role === 'none' && held === 'nothing') return
       const moving = [...this.#replicas.keys()].filter((other) => this.isMoving(other))
       const isNew = role === 'learning' && held === 'nothing'
@@ -253,7 +254,10 @@ export class ShardReplicas {
     )
   }
 
-  /** Removes the partial replica from the table if an in-sync one has caught up and responds. The state `dropping` then deletes it. */
+  /**
+   * Removes the partial replica from the table if an in-sync replica has caught up and responds. The state `dropping` then deletes the
+   * files.
+   */
   async #dropPartial(shard: ShardId): Promise<void> {
     const { membership, clock, logger } = this.#deps
     if (!(await this.#isInSyncElsewhere(shard))) return clock.sleep(slowRetryMs)
@@ -263,7 +267,7 @@ export class ShardReplicas {
 
   /**
    * After the loss of a log, the table lists the nodes that may have samples which the new log lacks, and queries report a gap while any is
-   * listed. This takes the node off that list, once the records that it had to resend have been applied.
+   * listed. This method takes this node off the list, once the records that it had to resend have been applied.
    */
   #report(shard: ShardId): void {
     const replica = this.#of(shard)
@@ -318,7 +322,7 @@ export class ShardReplicas {
         else if (isPartial) await this.#dropSpare(shard)
         replica.isOutdated = false
       }
-      // The source must know of its damage before its files replace ones that may be intact.
+      // The source must know of its damage before its files replace local files that may be intact.
       if (isOutdated) await this.#deps.peers.request(from, { kind: 'scrub', shard }, transferDeadlineMs)
       const made = await fetcher.make(shard, from, clear, !isPartial)
       try {
@@ -390,7 +394,10 @@ export class ShardReplicas {
     await this.#drop(shard, false)
   }
 
-  /** Drops a partial or unassigned replica, but only if the log has all its records: otherwise it may hold the only copy of some. */
+  /**
+   * Drops a partial or unassigned replica, but only if the log has all its records: otherwise the replica may hold the only copy of some
+   * records.
+   */
   async #dropSpare(shard: ShardId): Promise<void> {
     const { workers, hiveLog } = this.#deps
     const { end } = await hiveLog.refresh(shard)
@@ -413,7 +420,7 @@ export class ShardReplicas {
     return this.#replicas.filter(({ isOutdated }) => isOutdated).length
   }
 
-  /** Called when a replica has switched to the current log, or has split. Starts work that was waiting for this. */
+  /** Called when a replica has switched to the current log, or has split. Starts the work that was waiting for the switch or split. */
   joined(): void {
     this.#poll()
   }

@@ -1,8 +1,8 @@
 // Remote write on a node of a hive. It runs one ShardSender per shard, which sends while this node leads the shard and otherwise stands by.
 // The senders are polled every second and on membership changes, so that they notice when to take over or hand over.
 //
-// Remote write 1.0 sends metric metadata in requests of its own, which belong to no shard. For these, each node runs one more RemoteWrite,
-// which has no log and sends only the metadata of the node's own targets.
+// Remote write 1.0 sends metric metadata in requests of its own, which belong to no shard. For such requests, each node runs one more
+// RemoteWrite, which has no log and sends only the metadata of the node's own targets.
 import { messageOf } from '../../base/errors.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -40,7 +40,7 @@ export class HiveRemoteWrite {
   #senders: ShardSender[] = []
   /** Null while there are no endpoints. */
   #config: SenderConfig | null = null
-  /** Fetches the metadata of all nodes. The shards' senders share one request, instead of each asking every node. */
+  /** Fetches the metadata of all nodes. The shards' senders share one request, instead of each querying every node. */
   readonly #allMetadata: () => Promise<readonly SentMetadata[]>
   /** Whether the configuration is known to have no endpoints. False before the first `apply`, so that `begins` already stores bases. */
   #hasNoEndpoints = false
@@ -75,7 +75,8 @@ export class HiveRemoteWrite {
     await Promise.all(this.#senders.map((sender) => sender.apply(config)))
     this.#hasNoEndpoints = options.length === 0
     if (options.length === 0) {
-      // Running senders have reported their backlogs. After a restart there are none, and only bases show that this node used to send.
+      // Running senders have reported their backlogs. After a restart no sender is running, and only bases show that this node used to
+      // send.
       if (this.#senders.length === 0)
         for (const shard of table.rows.keys()) if (this.#file.bases(shard).length > 0) void this.#reportRemoved(shard)
       await this.#end()
@@ -100,7 +101,7 @@ export class HiveRemoteWrite {
 
   /**
    * Starts the senders and waits up to `requestDeadlineMs` for their first poll. A new endpoint begins at the end that each log has at that
-   * poll, so without the wait it could miss samples that are appended right after `apply`.
+   * poll, so without the wait the endpoint could miss samples that are appended right after `apply`.
    */
   async #begin(config: SenderConfig): Promise<void> {
     const { hiveLog, membership, remoteWrite } = this.#deps
@@ -135,7 +136,9 @@ export class HiveRemoteWrite {
     return known === null ? null : encodeSent(known)
   }
 
-  /** Called when a local replica switches to a new log that starts at `first`. Stores a base there, so that sending can start from it. */
+  /**
+   * Called when a local replica switches to a new log that starts at `first`. Stores a base there, so that sending can start at `first`.
+   */
   async begins(shard: ShardId, first: Offset): Promise<void> {
     if (this.#hasNoEndpoints) return
     const base = await this.#deps.workers.requestOwner(shard, operations.announced, { shard })

@@ -2,8 +2,8 @@
 // with a backlog reads from NATS.
 //
 // If NATS loses the log, a new one replaces it at much higher offsets. Unsent records of the lost log then come from the cache if it has
-// them all, and are otherwise rebuilt from the samples that the replica has stored (stored-records.ts). The new log may
-// continue from another node's replica, which has more records than the local one. Then reading pauses until the local one is replaced.
+// them all, and are otherwise rebuilt from the samples that the replica has stored (stored-records.ts). The new log may continue from
+// another node's replica, which has more records than the local replica. Reading then pauses until the local replica is replaced.
 import type { LogRecord, SharedLog } from '../../../cluster/ports.ts'
 import { readFailureOf } from '../../../cluster/read-failure.ts'
 import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
@@ -29,7 +29,7 @@ export type SentLogDependencies = Readonly<{
   stored: StoredRecordsDependencies
   /** The last offset of the lost log from which the current log continues. */
   lostEnd: () => Offset
-  /** The last offset that the local replica has; 0 without one. */
+  /** The last offset that the local replica has; 0 if this node has no replica. */
   replicaEnd: () => Offset
   /** The offset at which endpoints without a stored position begin. By default, they get only new records. */
   beginNew?: number | undefined
@@ -54,7 +54,7 @@ export class SentLog implements RetainedLog {
   readonly #deps: SentLogDependencies
   /** The cache: the newest records that the local replica has received, with consecutive offsets. */
   #recent: LogRecord[] = []
-  /** What the cache held when a new log replaced the lost one. It is dropped once remote write is past these records. */
+  /** The records that were cached when a new log replaced the lost log. They are dropped once remote write has passed them. */
   #before: readonly LogRecord[] = []
   #recentBytes = 0
   /** Counts the calls of `storedRecords`, each of which needs a publisher id of its own. */
@@ -119,7 +119,7 @@ export class SentLog implements RetainedLog {
   }
 
   /**
-   * Yields the records from offset `from` on, first those of a lost log and then those of the current one.
+   * Yields the records from offset `from` on, first the records of a lost log and then those of the current log.
    * @param lacksRefs the reader may not know the refs of the lost log, so even its cached records must be rebuilt.
    */
   async *read(_shard: ShardId, from: Offset, lacksRefs = false): AsyncGenerator<SendableRecord, void, undefined> {

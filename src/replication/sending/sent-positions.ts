@@ -3,7 +3,7 @@
 // from there to `sending` are in the HTTP request that is in flight. `unsent` lets the other shards keep pace (unsent-marks.ts).
 //
 // The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has overwritten them.
-// So only one node makes new requests. If it fails, its successor builds the same request again from the two positions.
+// So only one node makes new requests. If the sender fails, its successor builds the same request again from the two positions.
 import { crc32c } from '../../base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { smallest } from '../../base/extremes.ts'
@@ -18,7 +18,10 @@ import { sectionShape, urlOf, type Progress, type Section } from '../../remote-w
 import { retryMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
-/** How often positions are stored while no request is made. They still advance then, for example past samples that relabelling drops. */
+/**
+ * How often positions are stored while no request is made. Positions advance even without requests, for example past samples that
+ * relabelling drops.
+ */
 const idleWriteMs = 30_000
 const triesMax = 3
 
@@ -115,7 +118,7 @@ export class SentPositions implements PositionStore {
   #check = 0
   #stored: Endpoints
   #storedMs = 0
-  /** The latest write to NATS. */
+  /** The most recently queued write to NATS. */
   #last: Promise<boolean> = Promise.resolve(true)
   /** The write that is queued but has not started. */
   #next: Promise<boolean> | null = null
@@ -153,7 +156,7 @@ export class SentPositions implements PositionStore {
     // The end of a request is stored at once, because the child of a split sends nothing until the stored positions show that its parent
     // has sent the older samples.
     const hasEnded = [...this.#stored].some(([key, stored]) => isSending(stored) && !isSending(endpoints.get(key) ?? stored))
-    // Other shards may be waiting for this one.
+    // Other shards' senders may be waiting for this shard's progress.
     const hasMoved = [...this.#stored].some(([key, { unsent }]) => !isSameMark(unsent, endpoints.get(key)?.unsent))
     if (isNew || hasEnded || hasMoved || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
     return this.#stored

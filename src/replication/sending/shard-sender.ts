@@ -1,7 +1,7 @@
 // Runs remote write for one shard, with failover. The shard leader sends the samples and stores its progress, the positions of all
 // endpoints, in NATS (sent-positions.ts). The other nodes with a replica stand by: they retain the log and keep bases, so that they can
-// resume wherever the sender stops. A base is a snapshot of the mapping from series refs to labels at one offset; the records after it
-// cannot be decoded without it.
+// resume wherever the sender stops. A base is a snapshot of the mapping from series refs to labels at one offset; later records cannot be
+// decoded without a base.
 //
 //   standing by ──is leader, and no other node sends──▶ sending ──no longer leader, or taken over──▶ hands over ──▶ standing by
 import { Serial } from '../../base/serial.ts'
@@ -49,7 +49,7 @@ export type ShardSenderDependencies = Readonly<{
 export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; externalLabels: Labels }>
 
 const newBaseBytes = 16 << 20
-/** A new base is written when the newest is this old. That limits how much of the log a node must read again when it takes over. */
+/** A new base is written when the newest base is this old. The age limits how much of the log a node must read again when it takes over. */
 const newBaseAgeMs = 600_000
 /** Bases accumulate while a receiver is down. Above this number, a node that stands by removes every second base. */
 const basesMax = 12
@@ -186,7 +186,7 @@ export class ShardSender {
       case 'forget':
         return this.#forgetLater(nowMs)
       case 'standBy': {
-        // Update the bases at once if the log has changed: those of a lost log are useless, and the sender may fail at any moment.
+        // Update the bases at once if the log has changed: the bases of a lost log are useless, and the sender may fail at any moment.
         const followed = workers.positionOf(shard)?.log
         if (state.kind === 'standingBy' && state.log === followed && nowMs - state.keptMs < housekeepingEveryMs) return
         this.#state = { kind: 'standingBy', keptMs: nowMs, log: followed }
@@ -295,16 +295,18 @@ export class ShardSender {
     const { shard, membership, workers } = this.#deps
     const range = { matchers: everything, startMs, endMs, samplesMax: Infinity }
     const own = await workers.requestAbout([shard], operations.samples, range)
-    // In a split, the replica drops the child's series before the table lists the child. In between, neither read would find them.
+    // In a split, the replica drops the child's series before the table lists the child. In between, neither shard's read would return
+    // those series.
     if ((workers.modulusOf(shard) ?? Infinity) > modulusOf(shard, membership.table.rows.length))
       throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting`)
     return [...own.flat(), ...(await this.#splits.movedSamples(range))]
   }
 
   /**
-   * Where sending starts if no node knows the progress and the current log, which starts at `begin`, is not the original one. If a recent
-   * split created the shard and its first log is lost, this is the start of that log. Otherwise it is the record after the oldest base,
-   * provided that this node has a base for the start of the current log. Without that base it is undefined: only new records are sent.
+   * Where sending starts if no node knows the progress and the current log, which starts at `begin`, has replaced a lost log. If a recent
+   * split created the shard and its first log is lost, returns the start of the lost log. Otherwise returns the record after the oldest
+   * base, provided that this node has a base for the start of the current log. Without such a base, returns undefined: only new records are
+   * sent.
    */
   #beginInLostLog(begin: Offset): Offset | undefined {
     const { shard, membership, file, remoteWrite } = this.#deps
@@ -372,7 +374,7 @@ export class ShardSender {
     const stored = await readSent(this.#deps.value)
     if (stored !== null) this.#heard = stored
     const begin = logOf(this.#deps.membership.table.rows[shard]!)
-    // In a new log, the sender may not have stored its progress yet, so assume that it needs the log from the start.
+    // In a new log, the sender may not have stored its progress yet, so assume that the sender needs the log from the start.
     await this.#ensureBase(stored === null && begin > 1 ? begin : neededBy(stored, begin), stored?.owner)
     const bases = file.bases(shard)
     const newest = bases.at(-1)

@@ -62,8 +62,9 @@ export class SplitSending {
       const split = splitLogOf(membership.table.rows[shard]!)
       if (split === undefined) break
       const parent = await readSent(sent(parentOf(shard)))
-      // `split.base` is the parent's offset at the split. Being past it is not enough if the parent's log was lost: rebuilt records have
-      // higher offsets (stored-records.ts), even for samples from before the split. So the parent must also have reached its current log.
+      // `split.base` is the parent's offset at the split. Passing that offset is not enough if the parent's log was lost: rebuilt records
+      // have higher offsets (stored-records.ts), even for samples from before the split. So the parent must also have reached its current
+      // log.
       const passed = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
       if (parent === null || progressTo(parent, key, section).some((positions) => neededBy(positions) < passed)) return false
     }

@@ -1,9 +1,9 @@
 // When NATS loses a shard's log, remote write may not have sent all of it. The replicas still have the samples, so this file rebuilds
 // records from them, one for each second that has samples.
 //
-// Remote write stores its position as an offset, so a rebuilt record needs one that means the same on every node. Each successive log of a
-// shard begins in its own range of `offsetsPerLog` offsets, far behind the end of the lost one. A rebuilt record gets an offset just below
-// the range of the replacement log, that encodes its second.
+// Remote write stores its position as an offset, so a rebuilt record needs an offset that means the same on every node. Each successive log
+// of a shard begins in its own range of `offsetsPerLog` offsets, far beyond the end of the lost log. A rebuilt record gets an offset just
+// below the range of the replacement log, and this offset encodes the record's second.
 import { offsetsPerLog } from '../../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
@@ -37,7 +37,10 @@ export type StoredRecordsDependencies = Readonly<{
 const secondsBefore = (begin: Offset): number => Math.floor(begin / offsetsPerLog) * offsetsPerLog - seconds
 const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
 
-/** The time that an offset encodes, or Infinity. That of a real record in a very long log may pass for a time, which only sends more. */
+/**
+ * The time that an offset encodes, or Infinity. In a very long log, a real record's offset may be mistaken for a time. More samples are
+ * then sent, and none are lost.
+ */
 function timeOf(offset: Offset): number {
   const second = (offset % offsetsPerLog) - (offsetsPerLog - seconds)
   return second < 0 ? Infinity : (second + firstSecond) * 1000
@@ -56,8 +59,9 @@ export async function* storedRecords(
 ): AsyncGenerator<SendableRecord, void, undefined> {
   const offsets = secondsBefore(begin)
   const { fromMs, toMs } = await since(from - 1)
-  // If `from` is one of the offsets that this call yields, resume at its second. It may also encode a second of an earlier rebuild. Then
-  // the log that followed is lost too, and may have had samples from before that second, so start at the earlier of the two times.
+  // If `from` is one of the offsets that this call yields, resume at its second. `from` may also encode a second of an earlier rebuild. In
+  // that case the log that followed is lost too, and may have had samples from before that second, so start at the earlier of the two
+  // times.
   const oldestMs = Math.min(timeOf(from), from > offsets ? Infinity : fromMs)
   const firstMs = Math.floor(Math.max(oldestMs, toMs - ageMsMax) / 1000) * 1000
   const publisher = writer + life
@@ -82,7 +86,7 @@ export async function* storedRecords(
   for (const ref of refs.values()) builder.release(ref)
   yield record(toMs, begin - 1)
   // Repeat the announcements of the real writers, because records in the new log use their refs. These records have the same offset as the
-  // one above, which the reader has already passed, so it takes their refs but sends no samples from them.
+  // record yielded above, which the reader has already passed, so the reader takes their refs but sends no samples from them.
   for (const { publisher: other, sequence: until, records } of base(begin)?.publishers ?? [])
     for (const [i, bytes] of records.entries())
       yield { offset: begin - 1, publisher: other, sequence: until - 1 + (i + 1) / records.length, bytes }

@@ -1,5 +1,6 @@
-// Tells the senders of a node how far those of the other shards have come, so that they keep pace (src/remote-write/pace.ts). The marks are
-// read from the progress in NATS. Unlike a message, that outlasts its sender, so the others also wait while a shard changes its leader.
+// Gives this node's senders the progress of the other shards' senders, so that all keep pace (src/remote-write/pace.ts). The marks are read
+// from the progress in NATS. Unlike a message, the stored progress outlasts its sender, so the other shards also wait while a shard changes
+// its leader.
 import type { Clock } from '../../ports/clock.ts'
 import type { HiveProgress } from '../../remote-write/pace.ts'
 import type { Mark } from '../../remote-write/positions.ts'
@@ -10,7 +11,7 @@ import type { VersionedValue } from '../../../cluster/ports.ts'
 import { sharedRequest } from '../reading/shared-request.ts'
 import { progressTo, readSent, type Sent } from './sent-positions.ts'
 
-/** The least time between two reads of all shards, and what each shard adds to it. */
+/** The least time between two reads of all shards, and the extra time for each shard. */
 const [gapMs, gapPerShardMs] = [100, 5]
 
 export class UnsentMarks {
@@ -25,7 +26,7 @@ export class UnsentMarks {
     )
   }
 
-  /** How far the shards have come with an endpoint, as `own` needs to know it. Never rejects. */
+  /** The marks of an endpoint that the sender of shard `own` must keep pace with. Never rejects. */
   async besides(own: ShardId, key: string, section: Section): Promise<HiveProgress> {
     await this.#readAll()
     const marks = new Map<ShardId, Mark>()

@@ -31,7 +31,7 @@ const pollEveryMs = 60_000
 
 export class AutoSplit {
   readonly #deps: AutoSplitDependencies
-  /** For too many nodes and for too many series: since when the condition has held at every poll; Infinity while it does not. */
+  /** For too many nodes and for too many series: since when the condition has held at every poll; Infinity while it does not hold. */
   readonly #sinceMs = { nodes: Infinity, series: Infinity }
   #timer: Timer | null = null
   #stopped = false
@@ -59,7 +59,7 @@ export class AutoSplit {
     const shards = table.rows.length
     const nodes = table.nodes.filter(({ state }) => state !== 'left')
     const isCalm = !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
-    // No other split may be pending, and all nodes must run a version that can follow one.
+    // No other split may be pending, and all nodes must run a release that supports splits.
     const mayGrow = isCalm && shards === wantedShards(table) && shards < hiveShardsMax && allRead(table, recordFormats.splits)
     const series = mayGrow ? await this.#mostSeries() : 0
     const isOutnumbered = this.#hasLasted('nodes', mayGrow && nodes.length > shards, outnumberedForMs)

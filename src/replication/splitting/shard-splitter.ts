@@ -1,7 +1,7 @@
 // Begins splits, one at a time, while the table asks for more shards than the hive has. The leader of the shard that splits next appends a
 // marker to the shard's log: an empty record with twice the shard's modulus. Each replica splits when it reaches that record
 // (replica-split.ts), and one of their nodes then adds the child to the table (log-changes.ts). A marker has no effect on a replica that
-// already has its modulus, so any node may safely repeat one.
+// already has its modulus, so any node may safely repeat a marker.
 import { nextToSplit, wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
@@ -72,9 +72,9 @@ export class ShardSplitter {
   }
 
   /**
-   * Whether all members have seen the table that asks for the next split. The marker must wait for this: only a writer that knows of the
-   * split spools the shard's records before it stops waiting for their acks, so that they reach the child even if the writer crashes
-   * (`spoolBeforeSplit` in hive-log.ts).
+   * Whether all members have seen the table that asks for the next split. The marker must not be appended earlier: only a writer that knows
+   * of the split spools the shard's records before it stops waiting for their acks, so that the records reach the child even if the writer
+   * crashes (`spoolBeforeSplit` in hive-log.ts).
    */
   #isAnnounced(): boolean {
     const { membership } = this.#deps
@@ -112,8 +112,8 @@ export class ShardSplitter {
   }
 
   /**
-   * Called while this node's replica cannot split, usually because its disk filled after the split began. It applies no records meanwhile,
-   * so it becomes a learner, and another replica acks them. Never rejects.
+   * Called while this node's replica cannot split, usually because its disk filled after the split began. The replica applies no records
+   * meanwhile, so this node becomes a learner, and another replica acks the records. Never rejects.
    */
   async stepDown(shard: ShardId): Promise<void> {
     const { membership } = this.#deps

@@ -1,7 +1,7 @@
 // When a shard splits, copies its records in this node's spool to the child's spool. A record from before the split has series of both
 // shards, but the parent's replicas now ignore those of the child, so the record must go to both logs.
 //
-// New records for the child must wait until the copy is complete: replicas drop a record as a duplicate if they have applied a later one
+// New records for the child must wait until the copy is complete: replicas drop a record as a duplicate if they have applied a later record
 // from the same publisher. For the same reason, it is harmless that a restart copies the records again.
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { messageOf } from '../../base/errors.ts'

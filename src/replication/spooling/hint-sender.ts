@@ -1,9 +1,9 @@
 // Keeps queries and rules working while NATS accepts no records. This node sends its spooled records over HTTP to the in-sync and partial
-// replicas of their shard, as hinted records (hints) that queries can see. Each node gets them in order, with one request in flight at a
-// time. Requests are repeated, if need be without records, until the replicas have applied the spooled records from the log.
+// replicas of their shard, as hinted records (hints) that queries can see. Each node gets the hints in order, with one request in flight at
+// a time. Requests are repeated, if need be without records, until the replicas have applied the spooled records from the log.
 //
 // A node holds hints in memory only, and loses them when it restarts. So each request names, in `after`, the last record of each shard that
-// was delivered to that node. If the node no longer has it, it gets all of the shard's unapplied spooled records again.
+// was delivered to that node. If the node no longer has that record, the node gets all of the shard's unapplied spooled records again.
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
@@ -29,9 +29,9 @@ const requestBytesMax = 4 << 20
 /** The last record of a shard that a node has received, with its offset in the spool. */
 type Delivered = SpooledId & Readonly<{ offset: Offset }>
 /**
- * The state of sending to one node. A delivery is a series of requests that sends it all spooled records that it lacks, and only one runs
- * at a time. `delivered` is by shard. Callers that arrive during a delivery share the following one, and wait for `next`.
- * `isUnresponsive`: the last attempt failed, so `send` does not wait for this node.
+ * The state of sending to one node. A delivery is a series of requests that sends the node all spooled records that it lacks. Only one
+ * delivery runs at a time. `delivered` is by shard. Callers that arrive during a delivery share the following delivery, and wait for
+ * `next`. `isUnresponsive`: the last attempt failed, so `send` does not wait for this node.
  */
 type Recipient = {
   readonly delivered: Map<number, Delivered>
@@ -158,8 +158,8 @@ export class HintSender {
     const response = node === membership.number ? addHints(workers, request) : peers.request(node, request, requestDeadlineMs)
     const lacking = await response
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
-    // `lacking` lists the shards whose hints the node refused. If it had taken earlier hints of a shard, it has lost them, so start over.
-    // If it had taken none, it has yet to open its replica, so skip the shard until the next delivery.
+    // `lacking` lists the shards whose hints the node refused. If the node had accepted earlier hints of a shard, it has lost them, so
+    // start over. If it had accepted none, it has yet to open its replica, so skip the shard until the next delivery.
     const rewound = lacking.filter((shard) => delivered.delete(shard))
     for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)
     return rewound.length > 0 || bytes > requestBytesMax

@@ -48,7 +48,7 @@ type ShardPosition = {
   acked: Offset
   /** Incremented by `again`, so that sends and timers that began earlier can tell that sending has started over. */
   generation: number
-  /** The id of the last record for which `keep` or `keepCopy` has succeeded. At a start, it is that of the last record on disk. */
+  /** The id of the last record for which `keep` or `keepCopy` has succeeded. After a start, the id of the last record on disk. */
   newest: Promise<RecordId | null>
 }
 
@@ -84,7 +84,10 @@ export class Spool {
     for (let shard = 0; shard < deps.shards; shard++) this.#of(shard)
   }
 
-  /** A shard's position, created on first use because splits add shards. Creating it starts sending what an earlier run left on disk. */
+  /**
+   * A shard's position, created on first use because splits add shards. Creating a position starts sending what an earlier run left on
+   * disk.
+   */
   #of(shard: ShardId): ShardPosition {
     const { log } = this.#deps
     for (let next = this.#positions.length; next <= shard; next++) {

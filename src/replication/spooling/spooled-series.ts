@@ -3,8 +3,8 @@
 // (OpenSeries), but the spool outlives a restart, and then only this file has the labels.
 //
 // When a process first spools a record for a shard, it stores all its announcements for that shard, and with later records only the new
-// ones. They are stored as entries of OpenSeries, each with the series that one record announced and released, in a log of their own:
-// ‹data›/promhive/announced/
+// announcements. Announcements are stored as entries of OpenSeries, each with the series that one record announced and released, in a log
+// of their own: ‹data›/promhive/announced/
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import type { Log } from '../../../cluster/ports.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -35,7 +35,7 @@ export class SpooledSeries {
         continue
       }
       const byPublisher = (this.#earlier[shard] = new Map<number, OpenSeries>())
-      // Sort by sequence, because an entry whose first write failed is stored after newer ones.
+      // Sort by sequence, because an entry whose first write failed is stored after newer entries.
       for (const entry of entries.sort((a, b) => a.sequence - b.sequence)) {
         if (!byPublisher.has(entry.publisher)) byPublisher.set(entry.publisher, new OpenSeries())
         byPublisher.get(entry.publisher)!.note(entry)
@@ -63,7 +63,7 @@ export class SpooledSeries {
    */
   async save(shard: ShardId, publisher: number, { entries }: OpenSeries, isSpoolEmpty: boolean): Promise<void> {
     const log = this.#log
-    // If even the first entry is not stored, the process has restarted or `OpenSeries.tidy` has merged the entries. The stored ones are
+    // If even the first entry is not stored, the process has restarted or `OpenSeries.tidy` has merged the entries. The stored entries are
     // then obsolete, and are removed if no spooled record needs them.
     if (isSpoolEmpty && entries.length > 0 && this.#saved[shard]?.has(entries[0]!) !== true) {
       this.#saved[shard] = new WeakMap()

@@ -22,8 +22,9 @@ export function releaseDepartedWriters(deps: DepartedWritersDependencies): () =>
     for (const { number, state } of membership.table.nodes) {
       if (state !== 'left' || membership.sinceHeartbeatMs(number) < downMsMin) done.delete(number)
       else if (isPlanner(membership) && !done.has(number)) {
-        // An epoch is the start time of a process in seconds. The middle of the last six hours is after the node's last start, so it
-        // supersedes that run. It is also before any future start, so replicas would still accept the node's records if it returned.
+        // An epoch is the start time of a process in seconds. The middle of the last six hours is after the node's last start, so an epoch
+        // from that time supersedes the last run. That time is also before any future start, so replicas would still accept the node's
+        // records if it returned.
         const epoch = Math.floor((clock.nowMs() - downMsMin / 2) / 1000)
         if (await supersede(number * publisherEpochs + epoch, deps)) done.add(number)
       }

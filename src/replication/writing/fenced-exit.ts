@@ -6,8 +6,8 @@
 //   displaced    Its hive must join an older one of the same name. It seals its replicas and its unacked records as blocks
 //                (sealed-blocks.ts), which the older hive imports once the node has joined it.
 //
-// The nodes of a displaced hive need not coordinate this. Each record is either still with its writer, or was acked by a replica that had
-// not been fenced yet. Writers and replicas both seal what they have, so no record is left out.
+// The nodes of a displaced hive need not coordinate their sealing. Each record is either still with its writer, or was acked by a replica
+// that had not been fenced yet. Writers and replicas both seal what they have, so no record is left out.
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -65,8 +65,8 @@ export async function fencedExit(deps: FencedExitDependencies): Promise<Fence> {
 async function resendRecords({ membership, appender, hiveLog, log, clock, random }: FencedExitDependencies): Promise<void> {
   const alias = (aliasNodes + Math.floor(random.next() * aliasNodes)) * publisherEpochs + (appender.publisher % publisherEpochs)
   await hiveLog.resendAs(alias)
-  // If a shard has split, its child needs the resent records too. This process gets no acks, which would tell it of a split. So it must
-  // read the table again, and may finish only if that shows no new shard and no pending split.
+  // If a shard has split, its child needs the resent records too. This process gets no acks, which would reveal a split. So it must read
+  // the table again, and may finish only if the table shows no new shard and no pending split.
   const knowsAllShards = async (): Promise<boolean> => {
     const { shards } = appender
     return (await membership.refresh().then(() => true, () => false)) && shards === appender.shards && nextToSplit(membership.table) === null // prettier-ignore
@@ -85,7 +85,8 @@ async function sealSamples(deps: FencedExitDependencies): Promise<void> {
   const { membership, appender, workers, hiveLog, clock, logger } = deps
   const write = async (directory: string): Promise<void> => {
     const shards = [...membership.table.rows.keys()]
-    // Wait until the replicas have replayed the records on their disk, so that the blocks include those. `positionOf` is null until then.
+    // Wait until the replicas have replayed the records on their disk, so that the blocks include these records. `positionOf` is null until
+    // then.
     while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null)) await clock.sleep(retryMs)
     for (const shard of shards)
       await workers.requestOwner(shard, operations.sealRecords, { shard, records: await hiveLog.unapplied(shard), directory })

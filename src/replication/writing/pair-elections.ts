@@ -1,5 +1,6 @@
-// Lets one node of a hive run the elections of HA pairs (src/pairs/election/), because their requests arrive at any node. It is the
-// living node with the lowest number. A node that cannot reach it elects on its own, so that writes never depend on NATS.
+// Lets one node of a hive run the elections of HA pairs (src/pairs/election/), because the writes of a pair may arrive at any node. The
+// elector is the live node with the lowest number. A node that cannot reach the elector runs the election itself, so that writes never
+// depend on NATS.
 import type { Bus } from '../../../cluster/ports.ts'
 import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
@@ -33,7 +34,7 @@ export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infin
       try {
         return await sendRequest(bus, subjects.pairElections(number), claims, deadlineMs)
       } catch {
-        // If the node has stopped, all others turn to the same next one
+        // If the elector has stopped, all nodes fall back to the same next node
         skippedUntilMs.set(number, clock.monotonicMs() + skipMs)
       }
     }

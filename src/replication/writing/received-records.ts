@@ -1,6 +1,6 @@
-// A local write-ahead log of the records that this node's replicas have received since their last snapshots. NATS has them too, but may
-// lose them while all replicas of a shard are down. Writes are batched, normally ten a second. A file is removed once snapshots cover all
-// its records.
+// A local write-ahead log of the records that this node's replicas have received since their last snapshots. NATS has the records too, but
+// may lose them while all replicas of a shard are down. Writes are batched, normally ten a second. A file is removed once snapshots cover
+// all its records.
 //
 //   ‹directory›/NNNNNNNN.records     magic 'PHRR', version 1, parts …
 //   part    length u32 │ CRC-32 of the entries u32 │ entries
@@ -26,10 +26,11 @@ const magic = 0x52524850
 const version = 1
 const partHeadBytes = 8
 const entryHeadBytes = 32
-/** A new file begins at this size. Only whole files are removed, so smaller ones free their space sooner. */
+/** A new file begins at this size. Only whole files are removed, so smaller files free their space sooner. */
 const fileBytesDefault = 16 << 20
 /**
- * Above `waitingBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new ones are not stored.
+ * Above `waitingBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new records are not
+ * stored.
  */
 const waitingBytes = 1 << 20
 const waitingBytesMax = 64 << 20
@@ -55,7 +56,7 @@ export class ReceivedRecords {
   #hasFailed = false
   #writing: Promise<void> = Promise.resolve()
   #soon: Promise<void> | null = null
-  /** Whether the disk had no such files at this start, so that they cannot restore what the replicas received before a crash. */
+  /** Whether the disk had no record files at this start, so that what the replicas received before a crash cannot be restored. */
   readonly isNew: boolean
 
   constructor(deps: ReceivedRecordsDependencies) {

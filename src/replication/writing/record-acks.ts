@@ -2,12 +2,13 @@
 // the append complete, so a later query to the leader sees the samples.
 //
 // Two rules cover a change of leader:
-// - The old leader keeps sending acks for a while. The new one may still have many records to apply, and writers would wait for it.
+// - The old leader keeps sending acks for a while. The new leader may still have many records to apply, which would delay writers.
 // - The new leader holds its acks while the old one may still believe that it leads. An old leader that was just partitioned still serves
 //   queries but gets no new records, so its responses would lack acknowledged samples without a warning.
 //
 // Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack has the epoch of the
-// node's newest incarnation that the replica has seen. An older incarnation learns from it that it is superseded, and ignores the ack.
+// node's newest incarnation that the replica has seen. An older incarnation learns from the epoch that it is superseded, and ignores the
+// ack.
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects, type AckBatch } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
@@ -30,8 +31,8 @@ type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, pu
 /** Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS. */
 const batchBytesMax = 256 << 10
 /**
- * The longest that an ack is held. By then a partitioned old leader has stepped down. One whose heartbeats still say that it leads is
- * connected, so it receives the records too.
+ * The longest that an ack is held. By then a partitioned old leader has stepped down. An old leader whose heartbeats still claim the shard
+ * is connected, so it receives the records too.
  */
 const claimedMsMax = unresponsiveMs + 1_000
 
@@ -48,7 +49,7 @@ export class RecordAcks {
   readonly #unsure: Applied[] = []
   /** By shard: acks that wait for an old leader to step down. They stay in order, because an ack also completes all earlier records. */
   readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
-  /** By shard: the last ack that waits for a write. One that overtook it would complete its record without the rejections. */
+  /** By shard: the last ack that waits for a disk write. Acks are cumulative, so sending a later one first would hide its rejections. */
   readonly #afterWrite = new Map<number, Promise<void>>()
   #onApplied: OnApplied = () => {}
 
@@ -130,8 +131,9 @@ export class RecordAcks {
   }
 
   /**
-   * Whether another node may still act as leader. Normally its heartbeats say so. But just after a NATS failure, their absence proves
-   * nothing: this node and its NATS server may have been the ones that were cut off, while a peer that looked dead led the shard.
+   * Whether another node may still act as leader. Normally that node's heartbeats claim the shard. But just after a NATS failure, missing
+   * claims prove nothing: this node and its NATS server may have been the ones that were cut off, while a peer that looked dead led the
+   * shard.
    */
   #mayBeClaimed(shard: ShardId): boolean {
     const { table, number } = this.#membership

@@ -1,8 +1,9 @@
 // Trims the shard logs in NATS, by removing the records that no node needs any more. Every node periodically publishes the first offset
 // that it still needs of each shard. The first node in the table's list of a shard's in-sync replicas then trims the log up to the lowest
-// offset of all in-sync replicas and learners, once each of them has published one.
+// offset of all in-sync replicas and learners, once each of them has published an offset.
 //
-// While the trimming node is down, no other takes over: its own replica will need the log to catch up, unless the planner replaces it.
+// While the trimming node is down, no other node takes over: the down node's replica will need the log to catch up, unless the planner
+// replaces that replica.
 import { smallest } from '../../base/extremes.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
@@ -34,12 +35,13 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
     hear({ node: number, needs })
     publish(bus, subjects.neededOffsets, { node: number, needs })
     for (const [shard, { ready: listed, learning, verified }] of table.rows.entries()) {
-      // A node that is down stays listed while the other replicas cannot be verified. That must not fill the NATS servers.
+      // A node that is down stays listed while the other replicas cannot be verified. Ignore such a node after a while, or its untrimmed
+      // log would fill the NATS servers.
       const ready = listed.filter((node) => verified === undefined || node === number || membership.sinceHeartbeatMs(node) < abandonedMs)
       const before = smallest([...ready, ...learning].map((node) => byNode.get(node)?.get(shard) ?? 0))
       if (before <= log.first(shard)) continue
       if (ready[0] === number) void log.trim(shard, before)
-      // The other replicas keep their decisions on records until they learn that the log no longer has these.
+      // The other replicas keep their decisions on records until they learn that these records were trimmed.
       else if (ready.includes(number)) log.refresh(shard).catch(() => {})
     }
   })
