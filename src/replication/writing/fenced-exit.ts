@@ -89,7 +89,7 @@ async function sealSamples(deps: FencedExitDependencies): Promise<void> {
     // then.
     while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null)) await clock.sleep(retryMs)
     for (const shard of shards)
-      await workers.requestOwner(shard, operations.sealRecords, { shard, records: await hiveLog.unapplied(shard), directory })
+      await workers.requestOwner(shard, operations.sealRecords, { shard, records: await hiveLog.writer(shard).unapplied(), directory })
     await workers.snapshotTo(directory, false)
   }
   await appender.drain()
