@@ -6,8 +6,9 @@ import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import { withFullKey, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
+import type { Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
 import { Inventories } from './inventories.ts'
-import type { Heartbeat, Liveness } from './liveness.ts'
+import type { Liveness } from './liveness.ts'
 import type { KnownWork, Membership } from './membership.ts'
 import { heartbeatEveryMs, lostMs, unresponsiveMs } from './timers.ts'
 import type { UnreachedNodes } from './unreached-nodes.ts'
@@ -59,7 +60,7 @@ export class WorkAssigner {
     this.poll()
   }
 
-  /** Passes a heartbeat to `Liveness`, and moves work if it shows that its node has restarted or reloaded. */
+  /** Passes a heartbeat to `Liveness`, and moves work if the sender has restarted or reloaded its configuration. */
   hear(heartbeat: Heartbeat): void {
     const { number, costs } = heartbeat
     if (costs !== undefined)
@@ -90,7 +91,9 @@ export class WorkAssigner {
     return !this.#deps.unreached.has(node) && this.#liveness.idleMs(node) <= unresponsiveMs
   }
 
-  /** The nodes that take work. One that has not been heard yet probably does, unless this node hears nobody. */
+  /**
+   * The nodes that take work. A node without a heartbeat so far is assumed to take work, unless this node receives no heartbeats at all.
+   */
   get #candidates(): NodeId[] {
     const takesWork = (node: NodeId): boolean => {
       const checksum = this.configurationOf(node)
@@ -108,7 +111,7 @@ export class WorkAssigner {
   }
 
   /** Makes the part of the next heartbeat that concerns work. */
-  report(): Pick<Heartbeat, 'checksum' | 'placesByLabels' | 'unseen' | 'costs'> {
+  report(): Pick<Heartbeat & SentHeartbeat, 'checksum' | 'placesByLabels' | 'configuration' | 'unseen' | 'costs'> {
     const { checksum, known } = this
     const unseen = known.failingJobs()
     const nowMs = this.#deps.clock.monotonicMs()
@@ -132,7 +135,7 @@ export class WorkAssigner {
     return { groups: groups.weights(this.known.groups(), slots), targets: targets.weights(this.#targets, slots) }
   }
 
-  /** The slots of rule groups that have just moved. Each move pauses a group, so one that kept moving would never be evaluated. */
+  /** The slots of rule groups that have just moved. Each move pauses a group, so a group that kept moving would never be evaluated. */
   get pinnedSlots(): ReadonlySet<number> {
     const moved = this.work.movedSlots
     const slots = moved.size === 0 ? [] : this.known.groups().map(({ keyHash }) => keyHash % this.#node.table.work.length)

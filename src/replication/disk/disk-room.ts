@@ -1,7 +1,6 @@
-// Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner goes by the same
-// reports, but may have old ones or run an older release, so the node checks for itself: before a copy by the source's report, and
-// afterwards by the real size. Retention does not count a replica until it has passed the second check and become in-sync.
-import type { DiskReport, PendingSize } from '../../../cluster/placement/disk-space.ts'
+// Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner uses the same
+// reports, but may have outdated reports or run an older release. So the node checks twice: before a copy, with the size that the source
+// reports, and afterwards, with the real size. Retention does not count a replica until it has passed the second check and become in-sync.
 import { PromhiveError } from '../../base/errors.ts'
 import { Serial } from '../../base/serial.ts'
 import type { ShardId } from '../../model/ids.ts'
@@ -12,6 +11,8 @@ import { housekeepingEveryMs, pollEveryMs } from '../../../actors/membership/tim
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import { filesBelow } from '../replicas/replica-fetcher.ts'
+import type { BlockImports } from '../repair/block-imports.ts'
+import type { DiskReport } from '../../../protocols/bus/heartbeat.ts'
 
 export type DiskRoomDependencies = Readonly<{
   workers: Pick<StorageWorkers, 'requestAll' | 'holds'>
@@ -21,6 +22,7 @@ export type DiskRoomDependencies = Readonly<{
   dataDirectory: string
   /** See `DiskReport`. */
   limitBytes: () => number
+  imports: Pick<BlockImports, 'pendingSizes'>
 }>
 
 /** How long the size of a copy that did not fit is remembered, so that it is not downloaded again and again. */
@@ -34,7 +36,6 @@ export class DiskRoom {
   readonly #rejected = new Map<ShardId, Readonly<{ bytes: number; atMs: number }>>()
   #timer: Timer | null = null
   #stopped = false
-  #pending: () => readonly PendingSize[] = () => []
 
   constructor(deps: DiskRoomDependencies) {
     this.#deps = deps
@@ -43,18 +44,14 @@ export class DiskRoom {
     void this.#poll()
   }
 
-  countImportsBy(pending: () => readonly PendingSize[]): void {
-    this.#pending = pending
-  }
-
   #held(): ShardId[] {
     const { membership, workers } = this.#deps
     return [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
   }
 
   async #poll(): Promise<void> {
-    const { membership, clock } = this.#deps
-    const inputs = [membership.table.revision, ...this.#held(), ...this.#pending()].join()
+    const { membership, clock, imports } = this.#deps
+    const inputs = [membership.table.revision, ...this.#held(), ...imports.pendingSizes()].join()
     if (inputs !== this.#measured.inputs || clock.monotonicMs() - this.#measured.atMs >= housekeepingEveryMs) {
       this.#measured = { inputs, atMs: clock.monotonicMs() }
       // While a worker restarts, the last sizes stay in use.
@@ -64,10 +61,10 @@ export class DiskRoom {
   }
 
   #measure(): Promise<void> {
-    const { membership, workers } = this.#deps
+    const { membership, workers, imports } = this.#deps
     return this.#measuring.run(async () => {
       const shards = membership.table.rows.length
-      const pending = this.#pending()
+      const pending = imports.pendingSizes()
       this.#sizes = { shards, pending, replicas: (await workers.requestAll(operations.replicaSizes, null)).flat() }
     })
   }
@@ -88,7 +85,7 @@ export class DiskRoom {
     }
   }
 
-  /** Whether replicas of these shards fit beside those that this node has. */
+  /** Whether replicas of these shards fit beside this node's present replicas. */
   admits(added: readonly ShardId[]): boolean {
     const { membership, clock } = this.#deps
     const space = diskSpaceOf(membership)

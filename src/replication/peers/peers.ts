@@ -1,5 +1,6 @@
-// Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed peer too late. It is
-// therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or when a ping shows that the peer has restarted.
+// Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed peer too late. A
+// request is therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or when a ping shows that the peer has
+// restarted.
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -13,6 +14,7 @@ import {
   peerSecretHeader,
   type PeerRequest,
 } from '../../../protocols/bus/peer-message.ts'
+import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
@@ -25,7 +27,8 @@ import { currentResponse } from '../older-releases/peer-responses.ts'
 /** Protects the requesting node's memory from huge query results. */
 const responseBytesMax = 1 << 30
 /** The interval and timeout of pings while a request is pending. */
-const patienceMs = 2_000
+const pingEveryMs = 2_000
+const ping = { kind: 'ping' } as const
 
 export class Peers {
   readonly #membership: Membership
@@ -53,7 +56,12 @@ export class Peers {
   }
 
   /** Throws the other node's error, or UNAVAILABLE if that node is unreachable or stops responding. */
-  async request(node: NodeId, request: PeerRequest, timeoutMs: number, signal?: Cancellation): Promise<unknown> {
+  async request<Request extends PeerRequest>(
+    node: NodeId,
+    request: Request,
+    timeoutMs: number,
+    signal?: Cancellation,
+  ): Promise<PeerResponse<Request>> {
     const membership = this.#membership
     const { table } = membership
     const peer = nodeOf(table, node)
@@ -110,18 +118,18 @@ export class Peers {
 
   /** Pings a node while a request is pending, and calls `lost` if a ping fails or the node has restarted. Returns a stop function. */
   #whileReached(peer: ClusterNode, lost: () => void): () => void {
-    let timer = this.#clock.after(patienceMs, () => void request())
+    let timer = this.#clock.after(pingEveryMs, () => void request())
     let isOver = false
     const startMs = this.#clock.monotonicMs()
     const request = async (): Promise<void> => {
       try {
         const waitedMs = this.#clock.monotonicMs() - startMs
-        const { status, body } = await this.#send(peer, { kind: 'ping' }, patienceMs)
+        const { status, body } = await this.#send(peer, ping, pingEveryMs)
         // A ping returns the peer's uptime. An uptime below the age of the pending request means a restart.
-        const answeringMs = status === 200 ? (decodePeerMessage(body) as number) : 0
+        const uptimeMs = status === 200 ? currentResponse(peer.number, ping, decodePeerMessage(body)) : 0
         if (isOver) return
-        if (answeringMs < waitedMs) lost()
-        else timer = this.#clock.after(patienceMs, () => void request())
+        if (uptimeMs < waitedMs) lost()
+        else timer = this.#clock.after(pingEveryMs, () => void request())
       } catch {
         if (!isOver) lost()
       }
@@ -138,8 +146,9 @@ export class Peers {
 }
 
 /**
- * The bytes of query memory to reserve for each byte of the response to a request. They cover the body, the buffers that it outgrows while
- * it is received, and the decoded value. That value is much larger if it has an object for each series instead of columns.
+ * The bytes of query memory to reserve for each byte of the response to a request. The reservation covers the body, the buffers that are
+ * outgrown while receiving it, and the decoded value. The decoded value is much larger if it has an object for each series instead of
+ * columns.
  */
 function expansionOf(request: PeerRequest): number {
   if (request.kind !== 'ask') return 3

@@ -6,7 +6,6 @@ import type { Http } from '../../ports/http.ts'
 import type { Random } from '../../ports/random.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
-import type { PeerView } from '../../../protocols/bus/peer-message.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
 import { broughtBlocksReceiver, distributeBroughtBlocks } from '../../replication/older-releases/brought-blocks.ts'
 import { ReplicaResponder } from '../../replication/reading/replica-responder.ts'
@@ -34,7 +33,8 @@ import { operations, type SeriesHolders } from '../../storage/shared/operations.
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
-import { ReplicaRepair } from '../../replication/repair/replica-repair.ts'
+import { BlockImports } from '../../replication/repair/block-imports.ts'
+import { repairDirectory, ReplicaRepair } from '../../replication/repair/replica-repair.ts'
 import { LossReports } from '../../replication/repair/loss-reports.ts'
 import type { BlockOrigins } from '../../replication/repair/block-origins.ts'
 import { repeatLostDeletions } from '../../replication/replicas/lost-deletions.ts'
@@ -96,7 +96,8 @@ const copyBytesPerSecond = 50_000_000
 export function startMemberParts(deps: MemberStorageDependencies & OpenMember): MemberParts {
   const { membership, workers, hiveLog, peers, origins, clock, logger } = deps
   const fetcher = new ReplicaFetcher({ ...deps, hive: membership.table.hive, bytesPerSecond: copyBytesPerSecond })
-  const diskRoom = new DiskRoom(deps)
+  const imports = new BlockImports(deps, `${repairDirectory(deps.dataDirectory)}/sizes`)
+  const diskRoom = new DiskRoom({ ...deps, imports })
   const replicas = new ShardReplicas({ ...deps, diskRoom, fetcher, handOver: (...given) => handOver({ ...deps, holders }, ...given) })
   const own = new ReplicaResponder({ ...deps, replicas })
   const holders: SeriesHolders = new HiveHolders({ membership, own, peers, clock })
@@ -105,17 +106,16 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   for (const shard of deps.outdated) replicas.renew(shard)
   const receiveBrought = broughtBlocksReceiver(fetcher, deps)
   const openBlocks = async (): Promise<void> => void (await workers.requestAll(operations.maintain, null))
-  const responder: PeerResponder = new PeerResponder({
+  const responder = new PeerResponder({
     ...deps,
     replicas,
     own,
     recordsSpooled: () => hiveLog.spool.records,
     bring: (files, from) => receiveBrought(files, from).then(openBlocks),
-    exchangeImports: (...given) => repair.imports.exchange(...given),
+    exchangeImports: (...given) => imports.exchange(...given),
   })
-  const repair = new ReplicaRepair({ ...deps, replicas, own, fetcher, responder })
-  diskRoom.countImportsBy(() => repair.imports.pendingSizes())
-  const lossReports = new LossReports(deps, workers.losses, repair.imports, origins)
+  const repair = new ReplicaRepair({ ...deps, imports, replicas, own, fetcher, responder })
+  const lossReports = new LossReports(deps, workers.losses, imports, origins)
   const stops = [
     origins.watch(clock, () => void openBlocks().catch(() => {})),
     logDataLoss(deps),
@@ -168,7 +168,7 @@ async function findOthers(membership: Membership, peers: Peers): ReturnType<Find
   const { nodes, revision } = membership.table
   const others = nodes.filter(({ number, state }) => state !== 'left' && number !== membership.number)
   const views = await Promise.allSettled(
-    others.map(async ({ number }) => (await peers.request(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)) as PeerView),
+    others.map(({ number }) => peers.request(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)),
   )
   const found = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []))
   for (const { table } of found) if (table !== null) membership.learn(decodeTable(table))
