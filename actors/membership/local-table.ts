@@ -21,7 +21,7 @@ export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock:
 const format: StateFormat<Readonly<{ table: string }>> = { shape: object({ table: text }), checked: ({ table }) => table }
 /** Members read the table every few seconds (lost-table.ts), so a longer time without a response is a NATS outage. */
 const outageMs = 10_000
-/** Added to the revision of a restored table, so that members that still change the old table never catch up with it. */
+/** Added to the revision of a restored table, so that members that still change the old table never reach the restored revision. */
 export const revisionsAhead = 1_000_000
 
 export class LocalTable {
@@ -30,18 +30,18 @@ export class LocalTable {
   #table: ClusterTable | null
   /** The version of the value last seen in NATS, which the next compare-and-set expects; 0 if there was no value. */
   #version = 0
-  /** The table in that value: null if there was none, undefined if it is unreadable or NATS has not responded yet. */
+  /** The table last seen in NATS: null if there was none, undefined if the value is unreadable or NATS has not responded yet. */
   #served: ClusterTable | null | undefined
   /** The value that was decoded last. */
   #decoded: Readonly<{ bytes: Uint8Array; table: ClusterTable }> | null = null
   #unwatch: (() => void) | null = null
   /** Whether the table is saved to disk. Only members save it, so that a data directory refused by one hive can still join another. */
   #isKept: boolean
-  /** When NATS last responded to a read, and when it first did so after its last outage. */
+  /** When NATS last responded to a read, and when NATS first responded after its last outage. */
   #answeredMs: number
   #backMs = -Infinity
-  /** Why this process may not write the table; null if it may. It is checked against the table that a write would replace. */
-  refusal: () => string | null = () => null
+  /** Why this process may no longer write the table; null until it is fenced. */
+  #fencedBecause: string | null = null
 
   /** @param isMember whether this node has been in the hive before. */
   constructor(deps: LocalTableDependencies, isMember: boolean) {
@@ -55,6 +55,11 @@ export class LocalTable {
   keep(): void {
     this.#isKept = true
     this.#save()
+  }
+
+  /** Makes all further writes fail, including those that are waiting for a retry. */
+  fence(why: string): void {
+    this.#fencedBecause = why
   }
 
   /** Null until a table is known. */
@@ -73,7 +78,7 @@ export class LocalTable {
     return served === null || served.hive !== own.hive || own.revision - served.revision > revisionsAhead / 2
   }
 
-  /** The table of another hive of the same name, if NATS has that in place of this hive's. */
+  /** The table of another hive of the same name, if NATS has such a table in place of this hive's. */
   get foreign(): ClusterTable | null {
     const served = this.#served ?? null
     return served !== null && served.hive !== this.#table?.hive ? served : null
@@ -171,7 +176,7 @@ export class LocalTable {
   }
 
   #checkFence(): void {
-    const why = this.refusal()
+    const why = this.#fencedBecause
     if (why !== null) throw new PromhiveError('UNAVAILABLE', `cannot change the table of the hive: ${why}`)
   }
 

@@ -1,8 +1,9 @@
-// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data. The caller runs it
-// on this node.
+// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data. The caller runs the
+// command on this node.
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
+import type { PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { longDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { Peers } from './peers.ts'
@@ -10,18 +11,19 @@ import type { Peers } from './peers.ts'
 /**
  * Returns the responses by node name, and throws if a node fails. Unresponsive nodes are skipped. But `cleanTombstones` must erase deleted
  * samples from every disk, so it fails while a node is down. A snapshot or backup fails unless the live nodes, this one included, have all
- * shards between them. A backup also does without nodes that fail, such as one with a full disk: their response is the error.
- * So it is for a verification, which also names the nodes that are down in this way.
- * @param only the name of a single node to ask, even if it is unresponsive. Used to read the files of a backup from the node that has them.
+ * shards between them. A backup and a verification tolerate nodes that fail, for example with a full disk: the result has the error in
+ * place of such a node's response. A verification also returns an error for each node that is down.
+ * @param only the name of the only node that gets the request, even if it is unresponsive. Used to read the files of a backup from the node
+ * that has them.
  * @param own this node's work on the same order.
  */
-export async function orderOthers(
-  order: AdminOrder,
+export async function orderOthers<Order extends AdminOrder>(
+  order: Order,
   only: string | undefined,
   membership: Pick<Membership, 'table' | 'number' | 'isAlive'>,
   peers: Pick<Peers, 'request'>,
   own: Promise<unknown> = Promise.resolve(),
-): Promise<Map<string, unknown>> {
+): Promise<Map<string, PeerResponse<Order> | Error>> {
   const before = membership.table
   const recipients = before.nodes.filter(
     ({ number, name, state }) =>
@@ -45,11 +47,11 @@ export async function orderOthers(
         .join('; ') || `no living node has shard ${shard}, or it has just moved`
     throw new PromhiveError('UNAVAILABLE', `cannot create a complete snapshot: ${why}`, { shard })
   }
-  const outcomeOf = (node: number, work: Promise<unknown>): Promise<unknown> =>
+  const outcomeOf = <Response>(node: number, work: Promise<Response>): Promise<Response | Error> =>
     work.catch((thrown: unknown) => {
       if (order.kind !== 'startBackup' && order.kind !== 'verify') throw thrown
       failures.set(node, messageOf(thrown))
-      return thrown
+      return thrown as Error
     })
   demandAllShards()
   const others = recipients.filter(({ number }) => number !== membership.number)

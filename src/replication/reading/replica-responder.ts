@@ -1,7 +1,8 @@
 // Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the replica has applied
 // every record that the query must see: up to the offset that the caller names and, if the replica may lack acked records, up to the end of
-// the log, which it fetches from NATS. If it cannot ensure that, it throws UNAVAILABLE, and the caller (hive-holders.ts) tries another
-// replica. When all have failed, the caller makes a last attempt (`isPatient`), which waits longer and is served even without NATS.
+// the log, which it fetches from NATS. If the replica cannot catch up, the responder throws UNAVAILABLE, and the caller (hive-holders.ts)
+// tries another replica. When all replicas have failed, the caller makes a last attempt (`isLastAttempt`), which waits longer and is served
+// even without NATS.
 //
 // The public methods are described at `OwnReplicas` in hive-holders.ts.
 import { encodeTable, firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
@@ -22,7 +23,7 @@ import { busyPollMs, replyMs, settledMs } from '../../../actors/membership/timer
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { affecting, refuseLosses, spansOf } from '../../storage/shared/losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
-import type { ShardProgress } from '../../storage/shared/isolation.ts'
+import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
 
 export type ReplicaResponderDependencies = Readonly<{
   replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf'>
@@ -37,8 +38,8 @@ export type ReplicaResponderDependencies = Readonly<{
 
 /** How long a query waits for a replica to apply records or to finish a split. */
 const appliedWaitMs = 2_000
-/** The same wait in the caller's last attempt, unless this node is partitioned. */
-const patientWaitMs = 10_000
+/** Replaces `appliedWaitMs` in the caller's last attempt, unless this node is partitioned. */
+const lastAttemptWaitMs = 10_000
 /** If a replica lags the known end of its log by more records than this, a query waits for it to catch up, except in the last attempt. */
 const behindMax = 20
 const appliedPollMs = 5
@@ -78,7 +79,7 @@ export class ReplicaResponder implements OwnReplicas {
     const isSteady = (shard: ShardId): boolean => replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
     const led = shards.filter((shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLack(shard))
     const offsets = shards.map((shard) => this.written(shard))
-    // A restarted worker may have yet to apply again what it has acknowledged, so the known end of the log counts too
+    // A restarted worker may still be replaying records that were already acknowledged, so the known end of the log counts too
     for (const shard of led) offsets[shard] = Math.max(offsets[shard]!, workers.receivedTo(shard), hiveLog.end(shard))
     return { revision: table.revision, offsets, led }
   }
@@ -86,18 +87,18 @@ export class ReplicaResponder implements OwnReplicas {
   async request<Q, A>(
     operation: Operation<Q, A>,
     request: Q,
-    { shards, total, offsets, isLookedUp, isPatient, isIndexed = false, isPartial = false, accepted = [] }: ReadOptions,
+    { shards, total, offsets, isLookedUp, isLastAttempt, isIndexed = false, isPartial = false, accepted = [] }: ReadOptions,
     signal?: Cancellation,
   ): Promise<A[]> {
     const { replicas, workers, membership, log } = this.#deps
     const { isPartitioned } = membership
     // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
-    if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
+    if (isPartitioned && !isLastAttempt) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
     const isSplitting = (): boolean => shards.some((shard) => replicas.isSplitting(shard))
     const isSwitching = (): boolean => shards.some((shard) => replicas.isSwitching(shard))
-    const waitMs = isPatient && !isPartitioned ? patientWaitMs : appliedWaitMs
+    const waitMs = isLastAttempt && !isPartitioned ? lastAttemptWaitMs : appliedWaitMs
     if (isSplitting()) await this.#waitWhile(isSplitting, waitMs)
-    if (isPatient && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
+    if (isLastAttempt && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.sendDeferred(shards)
@@ -108,12 +109,12 @@ export class ReplicaResponder implements OwnReplicas {
         if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, { shard })
         // The log was lost, and this node has yet to find where the replica continues. Other nodes may already write to a new log.
-        if (!isPatient && !workers.isFollowing(shard))
+        if (!isLastAttempt && !workers.isFollowing(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
         const end = log.end(shard)
-        const isBehind = !isPatient && end - received[i]! > behindMax
-        const needsEnd = isLookedUp || (!isPatient && !isIndexed && this.#mayLack(shard))
-        const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isPatient) : 0, isBehind ? end : 0)
+        const isBehind = !isLastAttempt && end - received[i]! > behindMax
+        const needsEnd = isLookedUp || (!isLastAttempt && !isIndexed && this.#mayLack(shard))
+        const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isLastAttempt) : 0, isBehind ? end : 0)
         await this.#untilApplied(shard, offset, waitMs)
       }),
     )
@@ -128,7 +129,7 @@ export class ReplicaResponder implements OwnReplicas {
     if (moved !== undefined)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
     // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with another modulus has other
-    // series, because of a split. The caller learns of the split from the table, and then asks for both parent and child.
+    // series, because of a split. The caller learns of the split from the table, and then requests both parent and child.
     const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
     if (split !== undefined) {
       await this.#waitWhile(isSplitting, waitMs)
@@ -199,13 +200,13 @@ export class ReplicaResponder implements OwnReplicas {
     return hiveLog.status.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }
 
-  /** Fetches the end of a shard's log. If that fails, it throws so that another replica is tried, or returns 0 in the last attempt. */
-  async #endOf(shard: ShardId, isPatient: boolean): Promise<number> {
+  /** Fetches the end of a shard's log. On failure, throws so that another replica is tried, or returns 0 in the last attempt. */
+  async #endOf(shard: ShardId, isLastAttempt: boolean): Promise<number> {
     const { hiveLog } = this.#deps
     try {
       return await hiveLog.status.endOf(shard)
     } catch (thrown) {
-      if (!isPatient) throw thrown
+      if (!isLastAttempt) throw thrown
       return 0
     }
   }

@@ -10,6 +10,7 @@ import { logOf } from '../../../protocols/bus/cluster-table.ts'
 import { smallest } from '../../base/extremes.ts'
 import type { ShardId } from '../../model/ids.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
+import { operationRequest } from '../peers/operation-request.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import type { EndpointPositions } from '../../remote-write/positions.ts'
 import type { Section } from '../../remote-write/sections.ts'
@@ -61,8 +62,9 @@ export class SplitSending {
       const split = splitLogOf(membership.table.rows[shard]!)
       if (split === undefined) break
       const parent = await readSent(sent(parentOf(shard)))
-      // `split.base` is the parent's offset at the split. Being past it is not enough if the parent's log was lost: rebuilt records have
-      // higher offsets (stored-records.ts), even for samples from before the split. So the parent must also have reached its current log.
+      // `split.base` is the parent's offset at the split. Passing that offset is not enough if the parent's log was lost: rebuilt records
+      // have higher offsets (stored-records.ts), even for samples from before the split. So the parent must also have reached its current
+      // log.
       const passed = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
       if (parent === null || progressTo(parent, key, section).some((positions) => neededBy(positions) < passed)) return false
     }
@@ -83,9 +85,9 @@ export class SplitSending {
       const splitMs = other > shard && parentOf(child) === shard ? splitLogOf(rows[child]!)?.splitMs : undefined
       if (splitMs === undefined || splitMs + overlapMs < range.startMs) return []
       const question = { ...range, endMs: Math.min(range.endMs, splitMs + overlapMs) }
-      const about = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isPatient: true }
-      const message = { kind: 'ask', operation: operations.samples.name, question, ...about } as const
-      return ((await request(leaderOf(membership, other), message, longDeadlineMs)) as SeriesColumns[][]).flat()
+      const about = { shards: [other], total: rows.length, offsets: [0], isLookedUp: false, isLastAttempt: true }
+      const message = operationRequest(operations.samples, question, about)
+      return (await request(leaderOf(membership, other), message, longDeadlineMs)).flat()
     }
     return (await Promise.all(Array.from(rows.keys(), read))).flat()
   }
