@@ -1,8 +1,9 @@
 // Compression of the log: what is written shrinks, and what is read is the same. Segments of version 1 are read, and no longer written.
 import { expect, it } from 'vitest'
-import { encodeSegmentHead } from '../../../cluster/embedded/log-format.ts'
+import { encodeSegmentHead, kindRecord, kindZstd } from '../../../cluster/embedded/log-format.ts'
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
-import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
+import { packRecord } from '../../../cluster/embedded/log-packing.ts'
+import { announcementBytesOf, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
@@ -65,4 +66,23 @@ it('names of many new series are always compressed', async () => {
     [10, 'ok', false],
     [1000, 'ok', true],
   ])
+})
+
+it.each([
+  [4095, kindRecord],
+  [4096, kindZstd],
+])('packs %i bytes of names as kind %i if compression is off', (bytes, kind) => {
+  const builder = new WriteBatchBuilder()
+  builder.announce(0, lines.subarray(0, bytes - 6))
+  const record = builder.encode(0)
+  expect([announcementBytesOf(record), packRecord(record, 'none').kind]).toEqual([bytes, kind])
+})
+
+it.each(['snappy', 'zstd'] as const)('stores a record as it is unless %s makes it smaller', (compression) => {
+  // With more and more zeros, the compressed size falls below that of the record
+  const records = Array.from({ length: 60 }, (_, zeros) => noise.slice(0, 100).fill(0, 0, zeros))
+  const outcomes = records
+    .map((record) => packRecord(record, compression))
+    .map(({ kind, body }) => `${kind === kindRecord} ${Math.sign(body.length - 100)}`)
+  expect([...new Set(outcomes)]).toEqual(['true 0', 'false -1'])
 })

@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest'
+import { checkSegmentHead, decodeTable, encodeSegmentHead, encodeTable, segmentVersionOf } from '../../../cluster/embedded/log-format.ts'
+
+const head = encodeSegmentHead(2 ** 32 + 5, 2)
+
+it.each([
+  [head, null],
+  [encodeSegmentHead(2 ** 32 + 5, 1), null],
+  [encodeSegmentHead(2 ** 32 + 5, 3), 'version 3 is not supported'],
+  [encodeSegmentHead(5, 2), 'segment number is 5'],
+  [head.subarray(0, 23), 'file ends after 23 bytes'],
+  [head.with(0, 0), 'magic is 0x474c4800'],
+  [head.with(4, 3), 'checksum of the segment head does not match'],
+])('checks the head of a segment: %#', (bytes, problem) => expect(checkSegmentHead(bytes, 2 ** 32 + 5)).toBe(problem))
+
+it('finds no version in an incomplete head', () => expect([head, head.subarray(0, 23)].map(segmentVersionOf)).toEqual([2, null]))
+
+it.each([0, 1, 3])('reads back a table of %i shards, but only at its exact length', (length) => {
+  const rows = Array.from({ length }, (_, i) => ({ shard: i + 1, first: 2 ** 33 + i, last: 2 ** 53 - 1 - i }))
+  const bytes = encodeTable(rows)
+  expect([bytes, bytes.subarray(0, -1), bytes.subarray(0, 3), Uint8Array.of(...bytes, 0)].map(decodeTable)).toEqual([
+    rows,
+    null,
+    null,
+    null,
+  ])
+})
