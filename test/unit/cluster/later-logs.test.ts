@@ -26,6 +26,7 @@ it.each([
   ['and one that has what the second log never had', later, 55, [1_009], false, 10],
   // it was counted when the second log began
   ['somebody knows of what was gone before', later, 999, [60], false, undefined],
+  ['the second log is lost before its first record', later, 999, [1_000], false, 1],
   ['the third one', twice, 2_004, [2_009], false, 5],
   ['the third one, with a copy of the first', twice, 40, [2_009], false, 20],
 ])('counts what is gone: %s', (_, row, offset, applied, isTorn, records) => {
@@ -74,3 +75,30 @@ it('remembers replicas that began a log with more records than the replica from 
   expect([divergenceOf(row, 1), divergenceOf(row, 2)]).toEqual([null, { log: 1, from: 45, to: 50 }])
   expect(divergenceOf(withBrought(row, 2), 2)).toBe(null)
 })
+
+it('changes the base only of the newest log, and keeps what else its entry says', () => {
+  const gone = { records: 1, fromMs: 0, toMs: 9 }
+  const rebased = (before, change) =>
+    withBase({ ready: [1], logs: [{ first: 1_000, base: 50, ...before }] }, 1, { first: 1_000, base: 45, ...change }).logs[0]
+  expect(withBase(twice, 1, { first: 1_000, base: 30 })).toBe(null)
+  expect(rebased({ gone, splitMs: 7 }, {})).toEqual({ first: 1_000, base: 45, gone, splitMs: 7 })
+  expect(rebased({}, { gone })).toEqual({ first: 1_000, base: 45, gone })
+})
+
+it('names the log in which a replica has diverged, until it has written its samples', () => {
+  const row = withBase(twice, 1, { first: 2_000, base: 1_005 })
+  expect(divergenceOf(row, 2)).toEqual({ log: 1_000, from: 1_005, to: 1_009 })
+  expect(withBrought(row, 2).logs).toEqual([later.logs[0], { first: 2_000, base: 1_005 }])
+})
+
+it.each([
+  [1, 44, [6, 10, 10]],
+  [1_000, 1_012, [10, 7, 10]],
+  [2_000, 2_001, [10, 10, 9]],
+  [1_500, 1_600, undefined],
+])('a returning replica of the log %i with offset %i leaves these records lost: %j', (log, offset, expected) => {
+  const logs = [...twice.logs, { first: 3_000, base: 2_000 }].map((one) => ({ ...one, gone: { records: 10, fromMs: 0, toMs: 9 } }))
+  expect(withReturned({ logs }, log, { offset, newestMs: 5, isTorn: false })?.logs.map(({ gone }) => gone.records)).toEqual(expected)
+})
+
+it('reports no loss for logs that lack nothing', () => expect(goneOf({ rows: [first, twice] })).toBe(null))

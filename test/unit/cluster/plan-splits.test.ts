@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { nextToSplit, withChild, withShardsOf, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
+import { nextToSplit, splitLogOf, withChild, withShardsOf, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { decodeTable, encodeTable, shardHeadBytes } from '../../../protocols/bus/cluster-table.ts'
 import { assertChange } from '../../../protocols/bus/table-invariants.ts'
 import { modulusOf, parentOf, shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
@@ -41,8 +41,23 @@ it('is stored in a format that release 0.1 refuses', () => {
 it('keeps the shards that a restored table lacks', () => {
   expect(withShardsOf({ ...table, revision: 1e6 }, five)).toEqual({ ...five, revision: 1e6 })
   expect(withShardsOf(five, table)).toBe(five)
+  expect(withShardsOf(table, splitting)).toBe(table)
+  expect(withShardsOf(table, { ...five, hive: 'another' })).toBe(table)
 })
 
 it('gives a shard that has not split twice the memory', () => {
   expect([0, 1, 4].map((shard) => shardHeadBytes(five, shard))).toEqual([100, 200, 100])
+})
+
+it.each([
+  [4, 8],
+  [256, 256],
+])('after an order for %i shards, a split that has begun makes the hive grow to %i', (ordered, to) => {
+  const before = changed(splitting, withWantedShards(splitting, ordered))
+  expect(withChild(before, { first: 2 ** 32, base: 7, splitMs: 1 }).split).toEqual({ from: 4, to })
+})
+
+it('finds the log that the split of a shard began, among inherited and later ones', () => {
+  const logs = [{ first: 10, splitMs: 1 }, { first: 20, splitMs: 2 }, { first: 30 }]
+  expect([splitLogOf({ logs }), splitLogOf(row)]).toEqual([logs[1], undefined])
 })

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { planWork, workShares } from '../../../cluster/placement/plan-work.ts'
-import { SlotCosts } from '../../../cluster/placement/slot-costs.ts'
+import { costsBySlot, SlotCosts } from '../../../cluster/placement/slot-costs.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 
 it.each([
@@ -30,4 +30,16 @@ it.each(['groups', 'targets'])('spreads heavy %s, and then moves none although t
   })
   expect(new Set(plans.slice(3)).size).toBe(1)
   expect(Math.max(...workShares(table, peaks).values())).toBeLessThan(0.37)
+})
+
+it('gives a slot the mean cost of its measured items', () => {
+  expect(costsBySlot([[0, 10], [4, 20], [8, 0], [1, 0], [2, 5]], 4)).toEqual([[0, 15], [2, 5]]) // prettier-ignore
+})
+
+it('gives an average item the weight 1,000, also before any is measured, and every item at least 1', () => {
+  const costs = new SlotCosts()
+  const items = [0, 1, 4].map((keyHash) => ({ keyHash }))
+  expect(costs.weights(items, 3)).toEqual([1_000, 2_000, 0])
+  costs.note([[0, 1e-9], [1, 30]], 0) // prettier-ignore
+  expect(costs.weights(items, 3)).toEqual([1, 3_000, 0])
 })

@@ -46,6 +46,11 @@ it('lets a plan drop a replica only when the others are verified, or cannot veri
   expect(drop(2, undefined)).not.toThrow()
 })
 
+it('lets a plan promote a partial replica, which nothing is left to verify against', () => {
+  const before = { nodes: [{ ...node(1), reads: 3 }], rows: [{ ready: [2], learning: [], partial: [1] }] }
+  expect(() => assertPlan(before, [{ ready: [1], learning: [] }])).not.toThrow()
+})
+
 it('orders hives by their founding, then by id, and those of release 0.1 first', () => {
   const ordered = [{ hive: 'z' }, { hive: 'y', foundedMs: 9 }, { hive: 'a', foundedMs: 10 }, table]
   for (const [i, one] of ordered.entries()) expect(ordered.map((other) => isOlder(one, other))).toEqual(ordered.map((_, j) => i < j))

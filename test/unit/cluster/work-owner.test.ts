@@ -1,7 +1,7 @@
 // The slots of targets.
 import { expect, it } from 'vitest'
-import { workSlots } from '../../../cluster/placement/plan-work.ts'
-import { hasDifferentKeys, ownerOf, targetItem } from '../../../cluster/placement/work-owner.ts'
+import { standIn, workSlots } from '../../../cluster/placement/plan-work.ts'
+import { groupItem, hasDifferentKeys, ownerOf, targetItem, taskItem } from '../../../cluster/placement/work-owner.ts'
 
 const keyHashOf = (address, key = '') =>
   targetItem('j', { url: `http://${address}/metrics`, labels: ['instance', address, 'job', 'j'], key }).keyHash
@@ -39,4 +39,44 @@ it('spreads the targets of a job over all slots', () => {
 
 it('gives a target the hash that nodes of release 0.4 give it, whatever its options', () => {
   expect([keyHashOf('h:1', '15s'), keyHashOf('h:1', '1m')]).toEqual([2125742680, 2125742680])
+})
+
+/** A node with the same configuration as all others, unless it has an inventory. */
+const candidate = (number, rest = {}) => ({ number, inventory: null, failingJobs: [], ...rest })
+const failing = { failingJobs: ['j'] }
+const lacking = { inventory: { names: new Map(), keys: new Set() } }
+const having = (keys) => ({ inventory: candidatesWith([keys])[0].inventory })
+
+// prettier-ignore
+it.each([
+  ['the node of its slot', [candidate(1), candidate(2), candidate(3)], {}, 2],
+  ['a stand-in if that node is down', [candidate(1), candidate(3)], {}, standIn(1, [1, 3])],
+  ['no node that fails to discover its job', [candidate(1), candidate(2, failing)], {}, 1],
+  ['the node of its slot if all fail to', [candidate(1, failing), candidate(2, failing)], {}, 2],
+  ['no node that lacks it', [candidate(1), candidate(2, lacking)], {}, 1],
+  ['nobody if all lack it', [candidate(2, lacking)], {}, 0],
+  ['any node if it needs no configuration', [candidate(1), candidate(2, lacking)], { nameHash: null }, 2],
+  ['the node of its slot if that reports no keys', [candidate(1, having([1])), candidate(2, having([]))], {}, 2],
+  ['the same node if another one has changed it', [candidate(1, having([1])), candidate(2), candidate(3, having([2]))], {}, 2],
+  ['the node of the known version if it is newer than all inventories', [1, 2, 3].map((node) => candidate(node, having([2]))), {}, 3],
+])('gives an item to %s', (_, candidates, change, owner) => {
+  expect(ownerOf({ slots: [1, 2, 3], candidates }, { keyHash: 1, fullKeyHash: 0, nameHash: 7, job: 'j', ...change })).toBe(owner)
+})
+
+it('places a target by its full key while an older node takes work', () => {
+  const ownerAmong = (candidates) =>
+    ownerOf({ slots: [1, 2, 3], candidates, usesFullKeys: true }, { keyHash: 1, fullKeyHash: 0, nameHash: 7 })
+  expect(ownerAmong([candidate(1), candidate(2), candidate(3)])).toBe(1)
+  expect(ownerAmong([candidate(1), candidate(2), candidate(3, having([2]))])).toBe(3)
+})
+
+it('does not take a node that lacks a target for one that has changed it', () => {
+  expect(hasDifferentKeys({ candidates: [candidate(1, lacking), candidate(2)] }, { nameHash: 7, keyHash: 1 })).toBe(false)
+})
+
+it('identifies a rule group by the base name of its file, and keeps only groups from running twice', () => {
+  const [bare, inDirectory, other] = ['a.yml', '/etc/a.yml', '/etc/b.yml'].map((file) => groupItem({ file, name: 'g' }))
+  expect([inDirectory.keyHash === bare.keyHash, other.keyHash === bare.keyHash]).toEqual([true, false])
+  const items = [bare, taskItem('t'), targetItem('j', { url: '', labels: [], key: '' })]
+  expect(items.map(({ isExclusive }) => isExclusive)).toEqual([true, false, false])
 })
