@@ -20,8 +20,8 @@ const { values: options, positionals } = parseArgs({
     jobs: { type: 'string', default: String(Math.min(8, availableParallelism())) },
   },
 })
-/** The time that the tests of one mutant may take in each round. Most mutants are caught in the first. */
-const roundsMs = [300, 3_000]
+/** The time that the tests of one mutant may take in each round. Most mutants are caught in the first. Only guards get the last. */
+const roundsMs = [300, 2_000, 20_000]
 const jobs = [...Array(Number(options.jobs)).keys()]
 const read = (path) => readFileSync(join(root, path), 'utf8')
 const find = (patterns) => [...new Set(globSync(patterns, { cwd: root }))].sort()
@@ -61,7 +61,7 @@ function roundsOf(mutant: Mutant, tests: readonly Test[]): Test[][] {
   let spentMs = 0
   for (const [i, test] of tests.toSorted((a, b) => rank(a) - rank(b)).entries()) {
     const round = i === 0 ? 0 : roundsMs.findIndex((ms) => spentMs + test.ms <= ms)
-    if (round < 0) continue
+    if (round < 0 || (round === roundsMs.length - 1 && !isGuard(mutant))) continue
     spentMs += test.ms
     rounds[round].push(test)
   }

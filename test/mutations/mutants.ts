@@ -12,6 +12,8 @@ const syncCall = /^sync(Now|Directory|Names)?$/
 const fenceCheck = /fence|supersede|incarnation|epoch/i
 /** Changes to assertions and to the arguments of log lines have no effect on a correct program's results. */
 const ignoredCall = /^assert\w*$|(^|[.#])logger\??\.\w+$/
+/** In such a file, the assertions are the behaviour: they reject what other nodes have written. */
+const invariantsFile = /invariants\.ts$/
 const comparisons = ['<', '<=', '>', '>=', '===', '!==']
 
 const isNode = (value) => typeof value?.type === 'string'
@@ -75,7 +77,8 @@ export function instrument(path: string, text: string, register: (mutant: Omit<M
 
   function visit(node, parent, isInFunction) {
     const call = node.type === 'ChainExpression' ? node.expression : node
-    if (isType(node) || (call.type === 'CallExpression' && ignoredCall.test(textOf(call.callee)))) return textOf(node)
+    const isIgnored = call.type === 'CallExpression' && ignoredCall.test(textOf(call.callee)) && !invariantsFile.test(path)
+    if (isType(node) || isIgnored) return textOf(node)
     const children = Object.values(node)
       .flat()
       .filter(isNode)

@@ -15,10 +15,10 @@ export type Job = Readonly<{
   mutants: number
   journal: string
   /** The mutants to try with each test. Null: run every test once, and record the mutants that it reaches. */
-  plan: Record<string, { ms: number; mutants: number[] }> | null
+  plan: Record<string, { wallMs: number; mutants: number[] }> | null
 }>
 export type JournalEntry =
-  | Readonly<{ kind: 'reached'; test: string; file: string; ms: number; mutants: number[] }>
+  | Readonly<{ kind: 'reached'; test: string; file: string; ms: number; wallMs: number; mutants: number[] }>
   | Readonly<{ kind: 'started' | 'survived' | 'caught'; test: string; mutant: number; limitMs: number }>
   | Readonly<{ kind: 'unusable'; test: string; name: string }>
 
@@ -33,6 +33,12 @@ registerHooks({
   load: (url, context, next) => (url in job.sources ? { ...next(url, context), source: job.sources[url] } : next(url, context)),
 })
 
+/** The time that this thread has computed or waited. Unlike wall time, it hardly depends on the load of the machine. */
+function costMs(): number {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1_000 + performance.eventLoopUtilization().idle
+}
+
 let hasFailed = false
 for (const event of ['unhandledRejection', 'uncaughtException']) process.on(event, () => (hasFailed = true))
 
@@ -45,12 +51,19 @@ function* attemptsOf(test): Generator<Attempt, void, boolean> {
   const unusable = () => write({ kind: 'unusable', test: test.id, name: `${test.file.name} > ${test.name}` })
   if (planned === undefined) {
     switches.reached.fill(0)
-    const startMs = performance.now()
+    const [startMs, costBeforeMs] = [performance.now(), costMs()]
     if (!(yield control)) return unusable()
     const mutants = [...switches.reached.keys()].filter((id) => switches.reached[id] === 1)
-    return write({ kind: 'reached', test: test.id, file: test.file.name, ms: performance.now() - startMs, mutants })
+    return write({
+      kind: 'reached',
+      test: test.id,
+      file: test.file.name,
+      ms: costMs() - costBeforeMs,
+      wallMs: performance.now() - startMs,
+      mutants,
+    })
   }
-  const limitMs = 1_000 + 5 * planned.ms
+  const limitMs = 1_000 + 5 * planned.wallMs
   // Some tests cannot be repeated, or need the tests before them
   if (!(yield control) || !(yield control)) return unusable()
   for (const mutant of planned.mutants.filter((id) => !caught.has(id))) {

@@ -20,7 +20,15 @@ it.each([
   [{ secret: 'x' }, 'secret'],
   [{ work: [1] }, 'work slots'],
   [{ hive: 'c' }, 'identity'],
+  [{ foundedMs: 11 }, 'identity'],
   [{ rows: [row, row] }, 'number of shards'],
+  [{ rows: [] }, 'not a power of two'],
+  [{ rows: [row, row, row] }, 'not a power of two'],
+  [{ split: { from: 2, to: 4 } }, 'not between'],
+  [{ rows: [row, row, row], split: { from: 1, to: 2 } }, 'not between'],
+  [{ rows: [row, row, row], split: { from: 1, to: 4 } }, 'several were added at once'],
+  [{ rows: [{ ...row, partial: [1, 1] }] }, 'listed twice'],
+  [{ rows: [{ ...row, logs: [...row.logs, ...row.logs] }] }, 'does not begin after'],
   [{ rows: [{ ...row, learning: [1] }] }, 'listed twice'],
   [{ rows: [{ ...row, logs: undefined }] }, 'a log was forgotten'],
   [{ rows: [{ ...row, logs: [...row.logs, { first: 50, base: 0 }] }] }, 'does not begin after'],
@@ -32,6 +40,7 @@ it.each([
 it.each([
   [{ learning: [3] }, 'not a member'],
   [{ ready: [] }, 'last in-sync replica'],
+  [{ logs: [] }, 'changed the logs'],
   [{ ready: [1, 2], learning: [] }, 'without a replica'],
 ])('refuses the plan %j', (change, message) => {
   assertPlan({ ...table, nodes: [...table.nodes, node(3)] }, [{ ...row, learning: [3] }])
@@ -44,6 +53,11 @@ it('lets a plan drop a replica only when the others are verified, or cannot veri
   expect(drop(3, [2])).toThrow('not verified')
   expect(drop(3, [1])).not.toThrow()
   expect(drop(2, undefined)).not.toThrow()
+})
+
+it('lets a plan keep a row without in-sync replicas, with a draining learner, or with unverified replicas', () => {
+  const nodes = [{ ...node(1), reads: 3 }, { ...node(2), state: 'draining' }] // prettier-ignore
+  for (const ready of [[], [1]]) expect(() => assertPlan({ nodes, rows: [{ ...row, ready }] }, [{ ...row, ready }])).not.toThrow()
 })
 
 it('lets a plan promote a partial replica, which nothing is left to verify against', () => {
