@@ -1,0 +1,226 @@
+// What a shard does with the records of its log, and with gaps between them.
+import { describe, expect, it } from 'vitest'
+import { hashOfLabelBytes } from '../../../../protocols/bus/shard-numbers.ts'
+import { markClockCheck, markModulus } from '../../../../protocols/bus/write-batch.ts'
+import { ByteWriter } from '../../../../src/base/bytes.ts'
+import { labelBytes } from '../../../../src/model/label-bytes.ts'
+import { writeReplicaTag } from '../../../../src/model/senders/replica-tag.ts'
+import { counted } from '../../../../src/storage/shared/counts.ts'
+import { decision, decodeDecisions } from '../../../../src/storage/shared/decisions.ts'
+import { repeatOf } from '../../../../src/storage/shared/ledger.ts'
+import { publisherEpochs } from '../../../../src/storage/shared/publishers.ts'
+import { setBackMsMax } from '../../../../src/storage/shared/record-bounds.ts'
+import { superseded } from '../../../../src/storage/shared/refusals.ts'
+import { RecentSamples } from '../../../../src/storage/worker/recent-samples.ts'
+import { applyNext, deletionOf, recordOf, startParts, timesOf } from '../../../support/storage/worker-parts.ts'
+
+const publisherOf = (node, epoch) => node * publisherEpochs + epoch
+const first = { names: ['a'], samples: [[0, 1]] }
+const next = { samples: [[0, 2]] }
+const restarted = ({ shard, snapshots, disk }) => (snapshots.now(shard), startParts(disk))
+const holdersOf = (shard) => shard.members().map((series) => shard.head.holders[series])
+function lastDecisions({ decisions, applied }) {
+  return decisions.read(applied, applied).records.flatMap(([, runs]) => [...decodeDecisions(runs)])
+}
+
+describe('publishers', () => {
+  it('a newer epoch ends the refs of the older one, whose records are then refused', () => {
+    const { shard } = startParts()
+    const [old, newer, ofOtherNode] = [publisherOf(1, 4), publisherOf(1, 5), publisherOf(2, 1)]
+    applyNext(shard, first, old)
+    applyNext(shard, { names: ['b'] }, ofOtherNode)
+    expect([shard.hasPassed(old, 1), shard.hasPassed(old, 2), shard.hasPassed(newer, 1)]).toEqual([true, false, false])
+    applyNext(shard, {}, newer)
+    expect([holdersOf(shard), shard.hasPassed(old, 2)]).toEqual([[0, 1], true])
+    expect(applyNext(shard, { ...first, ...next }, old).refusals).toEqual([5, superseded])
+    expect(applyNext(shard, next, ofOtherNode).refusals).toEqual([])
+    expect([timesOf(shard), shard.applied]).toEqual([{ a: [1], b: [2] }, 5])
+  })
+
+  it('a ref holds one series, until it is announced again or released', () => {
+    const { shard } = startParts()
+    applyNext(shard, { names: ['a', 'b'] })
+    applyNext(shard, { names: ['c'], released: [1, 1, 7] })
+    expect(holdersOf(shard)).toEqual([0, 0, 1])
+    expect(applyNext(shard, { samples: [[0, 1], [1, 1]] }).counts[counted.unknownRef]).toBe(1) // prettier-ignore
+    expect(timesOf(shard)).toEqual({ a: [], b: [], c: [1] })
+  })
+
+  it.each([1024, 5000])('may use ref %i', (ref) => {
+    const { shard } = startParts()
+    applyNext(shard, { names: Object.assign([], { [ref]: 'a' }), samples: [[ref, 1]] })
+    expect(timesOf(shard)).toEqual({ a: [1] })
+  })
+
+  it('a query does not see the samples of an unfinished append', () => {
+    const { shard, head, clock } = startParts()
+    shard.recent = new RecentSamples(head, clock, false)
+    for (const record of [first, next]) applyNext(shard, record)
+    expect(shard.recent.capsOf([{ publisher: 1, sequences: [1], unfinished: [] }]).get(0)).toBe(1)
+  })
+})
+
+it('counts and skips a record that is no batch', () => {
+  const { shard, logged } = startParts()
+  for (const record of [first, new Uint8Array(70), next]) applyNext(shard, record)
+  expect([shard.undecodable, logged.length, timesOf(shard)]).toEqual([1, 1, { a: [1, 2] }])
+})
+
+it('reports each record that was not stored whole, and adds only its own counts to the totals', () => {
+  const parts = startParts()
+  const { counts, isAllStored } = applyNext(parts.shard, first)
+  expect([isAllStored, lastDecisions(parts.shard)]).toEqual([true, []])
+  expect(parts.shard.apply(2, 1, 2, recordOf({ samples: [[0, 2], [0, 1]] }), counts, [])).toBe(false) // prettier-ignore
+  expect(lastDecisions(parts.shard)).toEqual([decision.stored, decision.dropped])
+  expect([counts[counted.appended], counts[counted.outOfOrder]]).toEqual([2, 1])
+  expect(restarted(parts).shard.totals).toEqual(counts)
+})
+
+describe('records that the log has lost', () => {
+  const histories = {
+    'a record': (parts) => parts,
+    'a restart': restarted,
+    'a new log': (parts) => (parts.shard.follow(100), parts),
+    'a lost tail': (parts) => (applyNext(parts.shard, {}), parts.shard.regress(1), parts),
+  }
+  it.each(Object.keys(histories))('after %s, refs outlive one lost record, but not two', (history) => {
+    const parts = startParts()
+    applyNext(parts.shard, { names: ['a'] })
+    const { shard } = histories[history](parts)
+    const last = shard.applied
+    shard.skip(last + 1)
+    expect(holdersOf(shard)).toEqual([1])
+    shard.skip(last + 2)
+    applyNext(shard, next)
+    expect([holdersOf(shard), timesOf(shard), shard.applied]).toEqual([[0], { a: [] }, last + 3])
+  })
+
+  it('samples of unknown refs are logged once for each gap, and not as a bug', () => {
+    const { shard, logged } = startParts()
+    const { counts } = applyNext(shard, first)
+    for (const gap of [2, 6]) {
+      shard.skip(gap)
+      for (const [i, ref] of [0, 7, 7].entries()) shard.apply(gap + i + 1, 1, gap + i, recordOf({ samples: [[ref, gap]] }), counts, [])
+    }
+    expect(logged.map(({ message, offset, samples }) => [message.startsWith('BUG'), offset, samples])).toEqual([[false, 4, 1], [false, 8, 1]]) // prettier-ignore
+  })
+
+  it('after a lost tail, the shard lacks samples until the next record, and forgets the decisions on the tail', () => {
+    const parts = startParts()
+    const { shard } = parts
+    for (const record of [first, first]) applyNext(shard, record)
+    expect(restarted(parts).shard.lacksUntilMs).toBe(-Infinity)
+    shard.regress(1)
+    expect([shard.applied, shard.lacksUntilMs, shard.decisions.read(2, 2).records]).toEqual([1, Infinity, null])
+    for (const appendedMs of [50, 60]) applyNext(shard, { appendedMs })
+    expect(restarted(parts).shard.lacksUntilMs).toBe(50)
+  })
+
+  it('a replica knows how far back to read for a new log, also after a restart', () => {
+    const parts = startParts()
+    for (const record of [first, { samples: [[0, 50_000]] }, {}]) applyNext(parts.shard, record)
+    parts.shard.follow(100)
+    const { shard } = restarted(parts)
+    expect([0, 1, 2].map((offset) => shard.oldestSince(offset))).toEqual([0, 50_000, Infinity])
+    expect([shard.log, shard.applied]).toEqual([100, 99])
+  })
+})
+
+it('applies deletions to the head and passes them on, except repeats of those in the ledger', () => {
+  const { shard } = startParts()
+  const passedOn = []
+  shard.onDeletions = (offset, deletions) => passedOn.push([offset, deletions.length])
+  const requested = deletionOf('a', 2, 2, { request: { id: '1', startMs: 2, endMs: 2, ofAllServers: false } })
+  shard.ledger = () => [{ ...requested, offset: 0 }]
+  applyNext(shard, { names: ['a'], samples: [1, 2, 3, 4].map((timeMs) => [0, timeMs]) })
+  applyNext(shard, { deletions: [repeatOf(requested)] })
+  applyNext(shard, { deletions: [deletionOf('a', 1, 1), deletionOf('a', 4, 9)] })
+  expect([timesOf(shard), passedOn, shard.deletions]).toEqual([{ a: [2, 3] }, [[3, 2]], 2])
+})
+
+describe('exemplars', () => {
+  const { stored, dropped } = decision
+  it.each([
+    [10, 1, 1, [stored, stored, dropped, dropped, dropped]],
+    [0, 0, 0, [stored, stored, stored, stored, dropped]],
+  ])('with room for %i, remote write gets neither repeated nor late ones, nor those without a series', (exemplarsMax, size, late, all) => {
+    const { shard, exemplars } = startParts(undefined, { exemplarsMax })
+    const { counts } = applyNext(shard, { ...first, exemplars: [[0, 5], [0, 5], [0, 4], [7, 6]] }) // prettier-ignore
+    expect([exemplars.size, counts[counted.exemplarsOutOfOrder], lastDecisions(shard)]).toEqual([size, late, all])
+  })
+
+  it('of an HA pair come only from the server whose samples are stored', () => {
+    const { shard, exemplars } = startParts()
+    const tagged = (replica) => {
+      const bytes = new ByteWriter(32)
+      writeReplicaTag(replica, bytes)
+      bytes.raw(labelBytes(['__name__', 'a']))
+      return bytes.written()
+    }
+    applyNext(shard, { names: [tagged(11), tagged(12), 'a'], samples: [[0, 1], [1, 2]], exemplars: [[0, 1], [1, 2], [2, 3]] }) // prettier-ignore
+    expect([timesOf(shard), [...exemplars.entries()].map(({ exemplar }) => exemplar.timeMs)]).toEqual([{ a: [1] }, [1, 3]])
+  })
+
+  it('are saved with their own shard', () => {
+    const { shards } = startParts(undefined, { ids: [0, 1], shardsTotal: 2 })
+    applyNext(shards.get(1), { ...first, exemplars: [[0, 1]] })
+    expect([0, 1].map((id) => shards.get(id).state().state.exemplars.length)).toEqual([0, 1])
+  })
+})
+
+describe('a clock check', () => {
+  const nowMs = 1_000_000
+  function checked(aheadMs, { isMarked = true, cutUntil = -Infinity } = {}) {
+    const parts = startParts()
+    const { shard } = parts
+    applyNext(shard, { names: ['a'], samples: [[0, nowMs + aheadMs]], exemplars: [[0, nowMs + aheadMs]] })
+    shard.cutUntil = cutUntil
+    const cancelledAt = []
+    shard.beforeRewind = () => cancelledAt.push(shard.maxTime)
+    const record = recordOf({ appendedMs: nowMs })
+    if (isMarked) markClockCheck(record)
+    applyNext(shard, record)
+    return { ...parts, cancelledAt }
+  }
+
+  it.each([
+    [setBackMsMax - 1, {}, 0],
+    [setBackMsMax, { isMarked: false }, 0],
+    [setBackMsMax, {}, 2],
+    [0, { cutUntil: nowMs + setBackMsMax }, 2],
+  ])('of a shard that is %i ms ahead, with %j, leaves it rewound at offset %i', (aheadMs, given, rewoundAt) => {
+    expect(restarted(checked(aheadMs, given)).shard.rewoundAt).toBe(rewoundAt)
+  })
+
+  it('cancels cuts, keeps the samples of the future, and takes those of the present in order', () => {
+    const { shard, exemplars, cancelledAt, logged } = checked(setBackMsMax)
+    expect([cancelledAt, shard.collections, exemplars.size]).toEqual([[nowMs + setBackMsMax], 1, 0])
+    expect([shard.minTime, shard.minValidMs, logged.map(({ aheadHours }) => aheadHours)]).toEqual([Infinity, -Infinity, [24]])
+    expect(applyNext(shard, { samples: [[0, nowMs]] }).isAllStored).toBe(true)
+    expect(timesOf(shard)).toEqual({ a: [nowMs, nowMs + setBackMsMax] })
+  })
+})
+
+describe('announcements', () => {
+  const names = [...'abcdefghijkl']
+  it('beyond a limit are refused unless they are exempt, also after a restart', () => {
+    const parts = startParts()
+    applyNext(parts.shard, { names, limits: { seriesMax: 1, exempt: Uint8Array.of(0b100, 0b10) } })
+    const { shard } = restarted(parts)
+    expect(Object.keys(timesOf(shard))).toEqual(['a', 'c', 'j'])
+    expect(applyNext(shard, { samples: [[1, 1]] }).counts[counted.unknownRef]).toBe(0)
+  })
+
+  it('of the other half of a split shard are ignored, and do not count as refused', () => {
+    const { shard, logged } = startParts()
+    const isOwn = (name) => (hashOfLabelBytes(labelBytes(['__name__', name]), 0, 11) & 1) === 0
+    const own = names.filter(isOwn)
+    shard.modulus = 2
+    const samples = names.map((_, ref) => [ref, 1])
+    const ordered = [...own, ...names.filter((name) => !isOwn(name))]
+    expect(applyNext(shard, { names: ordered, samples, limits: { seriesMax: own.length } }).refusals).toEqual([])
+    expect([Object.keys(timesOf(shard)), logged]).toEqual([own, []])
+    // A record that was made after the split has no such series
+    expect(applyNext(shard, markModulus(recordOf({ samples: [[11, 2]] }), 2)).counts[counted.unknownRef]).toBe(1)
+  })
+})

@@ -1,0 +1,62 @@
+// When samples and series leave the head of a shard.
+import { expect, it } from 'vitest'
+import { finishSteps } from '../../../../src/base/steps.ts'
+import { staleNaN } from '../../../../src/model/staleness.ts'
+import { applyNext, deletionOf, startParts, timesOf, windowMs } from '../../../support/storage/worker-parts.ts'
+
+it.each([
+  [170_000, false, false],
+  [170_001, true, false],
+  [180_000, true, false],
+  [180_001, true, true],
+])('with samples that span %i ms of windows of two minutes, a cut is near: %s, and due: %s', (spanMs, isNear, isDue) => {
+  const { shard } = startParts()
+  applyNext(shard, { names: ['a'], samples: [[0, 250_000], [0, 250_000 + spanMs]] }) // prettier-ignore
+  expect([shard.cutIsNear, shard.windowPassed, shard.windowStart, shard.minValidMs]).toEqual([isNear, isDue, 240_000, 190_000 + spanMs])
+})
+
+it('a cut drops old samples and the series that nobody uses, and its window stays closed after a restart', () => {
+  const { shard, exemplars, snapshots, disk } = startParts()
+  applyNext(shard, { names: ['a', 'b', 'c'], samples: [[0, 1], [1, 1], [2, 1], [0, windowMs + 1]], exemplars: [[1, 1]] }) // prettier-ignore
+  applyNext(shard, { released: [0, 1] })
+  for (const endMs of [windowMs, 0]) finishSteps(shard.dropUntil(endMs))
+  expect([timesOf(shard), exemplars.size]).toEqual([{ a: [windowMs + 1], c: [] }, 0])
+  snapshots.now(shard)
+  for (const one of [shard, startParts(disk).shard])
+    expect([one.minTime, one.maxTime, one.minValidMs]).toEqual([windowMs + 1, windowMs + 1, windowMs])
+})
+
+it('stale series leave on request, unless they return meanwhile', () => {
+  const { shard } = startParts()
+  const requests = []
+  shard.onCutStaleSeries = (offset) => requests.push(offset)
+  applyNext(shard, { names: [...'abcde'], samples: [0, 1, 2, 3, 4].map((ref) => [ref, 5, ref === 3 ? 1 : staleNaN]) })
+  applyNext(shard, { released: [0, 1, 2, 3] })
+  expect([shard.endedSeries(), shard.limiter.usage.count()]).toEqual([[0, 1, 2], 5])
+  applyNext(shard, { cutsStaleSeries: true })
+  expect([requests, shard.limiter.usage.count()]).toEqual([[3], 2])
+  shard.retiring = new Set(shard.endedSeries())
+  applyNext(shard, { names: ['b'] })
+  finishSteps(shard.dropRetiring())
+  expect([Object.keys(timesOf(shard)), [...shard.retiring]]).toEqual([['b', 'd', 'e'], []])
+})
+
+it('a deleted series makes room for a new one', () => {
+  const { shard } = startParts()
+  const limits = { seriesMax: 1 }
+  applyNext(shard, { names: ['a'], samples: [[0, 1]], limits })
+  applyNext(shard, { released: [0] })
+  applyNext(shard, { names: ['b'], limits })
+  applyNext(shard, { deletions: [deletionOf('a', 0, 1)] })
+  applyNext(shard, { names: ['c'], limits })
+  expect(timesOf(shard)).toEqual({ a: [], c: [] })
+})
+
+it('an abandoned shard leaves nothing in the head that it shares', () => {
+  const { shards, head, exemplars } = startParts(undefined, { ids: [0, 1], shardsTotal: 2 })
+  for (const [id, shard] of shards) applyNext(shard, { names: [`m${id}`], samples: [[0, 5]], exemplars: [[0, 5]] })
+  for (const shard of shards.values()) applyNext(shard, { samples: [[0, 4]], lateMs: 10 })
+  shards.get(0).abandon()
+  expect([...shards.values()].map(timesOf)).toEqual([{}, { m1: [4, 5] }])
+  expect([head.live, exemplars.size]).toEqual([1, 1])
+})
