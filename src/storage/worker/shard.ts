@@ -83,8 +83,6 @@ export class Shard {
   retiring: Set<number> | null = null
   /** Offset of the last record that was not skipped. */
   #lastRecord = 0
-  /** Whether records were skipped since the start: they may have announced refs. */
-  #hasSkipped = false
   /** Whether dropped samples have been logged since the last skip. */
   #hasWarnedOfLack = false
   /**
@@ -154,12 +152,11 @@ export class Shard {
     const unknown = counts[counted.unknownRef]! - before[counted.unknownRef]!
     if (unknown > 0 && !this.#hasWarnedOfLack) {
       // unknown refs are expected after a gap or a replaced log, because writers that have exited cannot announce their series again
-      const mayLack = this.#hasSkipped || this.lacksUntilMs > -Infinity || this.log !== 1
-      this.#hasWarnedOfLack = mayLack
-      const why = mayLack
-        ? 'samples are dropped whose series were announced in records that are gone: their writers announce them again'
-        : 'BUG: samples of a ref that was not announced were dropped'
-      this.#log.error({ shard: this.id, offset, samples: unknown }, why)
+      this.#hasWarnedOfLack = true
+      this.#log.error(
+        { shard: this.id, offset, samples: unknown },
+        'samples are dropped whose series were announced in records that are gone: their writers announce them again',
+      )
     }
   }
 
@@ -213,7 +210,6 @@ export class Shard {
    */
   skip(until: number): void {
     this.applied = until
-    this.#hasSkipped = true
     this.#hasWarnedOfLack = false
     this.lacksUntilMs = Infinity
     if (until - this.#lastRecord >= 2) this.forgetRefs()
