@@ -44,7 +44,7 @@ export function startParts(disk = simulatedDisk(seededRng(1)), given = {}) {
   const loader = new ShardLoader({ disk, setup, log, head, exemplars, shards, manifests, schedule, send })
   loader.loadFirst()
   for (const { id, applied } of shards.values()) snapshots.opened(id, applied)
-  const parts = { head, exemplars, shards, manifests, schedule, deletions, snapshots, loader }
+  const parts = { head, exemplars, shards, manifests, schedule, deletions, jobs, snapshots, loader }
   return { ...parts, shard: shards.get(ids[0]), disk, clock, sent, logged, requested }
 }
 

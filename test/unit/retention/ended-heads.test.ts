@@ -17,7 +17,7 @@ it.each([
   ['all shards live', [live, [840, 999]], [live, [840, 999]], '', 840],
   ['a shard that never had a series', [live, empty], [live, empty], '', 840],
   ['one has ended', [live, [360, 400]], [live, [360, 400]], '1', 840],
-  ['one has ended a short while ago', [live, [840, 935]], [live, [840, 935]], '', 840],
+  ['one has ended a short while ago', [live, [840, 930]], [live, [840, 930]], '', 840],
   ['one still receives old samples', [live, [360, 399]], [live, [360, 400]], '', 360],
   ['one is back', [live, [360, 400]], [live, [360, 1000]], '', 360],
   ['the others have nothing in the head', [[Infinity, 1000], [840, 900]], [[Infinity, 1000], [840, 900]], '1', 930], // prettier-ignore
@@ -28,6 +28,7 @@ it.each([
   disk.makeDirectory(directory)
   // the block of a shard that has samples again
   writeBlock(disk, directory, [{ labels: { __name__: 'old' }, samples: [[1, 1]] }], { ulid: ulidFrom(1, 'old') })
+  disk.makeDirectory(`${directory}/${ulidFrom(1, 'unfinished')}.tmp`)
   const asked = []
   const requestAll = async (_operation, { shards }) => {
     asked.push(...shards)

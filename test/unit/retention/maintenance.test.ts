@@ -14,7 +14,10 @@ const [minute, hour] = [60_000, 3_600_000]
 function block(from, to, shard = 0) {
   const ulid = `${from}-${to}${shard === 0 ? '' : `/${shard}`}`
   const times = { minTime: from * hour, maxTime: to * hour }
-  return { meta: { ulid, ...times, stats: noStats, compaction: newCompaction(ulid), shard: shard === null ? null : { shard } }, sizeBytes: 100 }
+  return {
+    meta: { ulid, ...times, stats: noStats, compaction: newCompaction(ulid), shard: shard === null ? null : { shard } },
+    sizeBytes: 100,
+  }
 }
 const head = (shard, from = 6, newest = 8) => ({ shard, fromMs: from * hour, newestMs: newest * hour })
 const settingsOf = ({ hours = 0, bytes = 0, percentage = 0, threshold = 0 } = {}) => ({
@@ -82,7 +85,12 @@ describe('retention', () => {
     ['ignores the blocks of a replica in transit', { hive: { serves }, blocks: withOther(1) }, { bytes: 200 }, '0-2 2-4 2-4/1'],
     ['ignores its head too', { hive: { serves }, heads: [head(0), head(1)], headBytes: 100 }, { bytes: 350 }, '0-2 2-4 4-6'],
     ['counts foreign blocks', { hive: {}, blocks: withOther(null) }, { bytes: 200 }, '2-4 2-4/null'],
-    ['ignores them until they are imported', { hive: { importsBlocks: true }, blocks: withOther(null) }, { bytes: 200 }, '0-2 2-4 2-4/null'],
+    [
+      'ignores them until they are imported',
+      { hive: { importsBlocks: true }, blocks: withOther(null) },
+      { bytes: 200 },
+      '0-2 2-4 2-4/null',
+    ],
     ['still counts own blocks then', { hive: { importsBlocks: true } }, { bytes: 200 }, '2-4 4-6'],
   ])('%s', async (_, state, settings, left) => expect(await storage(state).run(settings)).toBe(left))
 
@@ -95,8 +103,6 @@ describe('retention', () => {
 
   it('pauses for a day after the clock has jumped ahead, with one warning', async () => {
     const { run, clock, seen } = storage()
-    await run()
-    expect(seen.warnings).toBe(0)
     clock.jumpWall(hour)
     expect([await run({ hours: 1 }), await run({ hours: 1 })]).toEqual(['0-2 2-4 4-6', '0-2 2-4 4-6'])
     await clock.advance(24 * hour)
@@ -176,6 +182,8 @@ describe('with a bucket', () => {
     await run({ hours: 4 })
     expect(maintenance.refusal()).toEqual(areRefused ? expect.stringContaining('last 500 bytes') : null)
   })
+
+  it('no append is refused before the first run', () => expect(storage({ shipping: {} }).maintenance.refusal()).toBeNull())
 
   it('the size limit deletes no history', () => {
     const bytesMax = (shipping) => storage({ shipping }).maintenance.historyBytesMax(settingsOf({ bytes: 70 }))

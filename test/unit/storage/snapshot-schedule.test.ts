@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { SnapshotSchedule } from '../../../src/storage/worker/snapshot-schedule.ts'
-import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
 /** A schedule over shards of so many series; snapshots taken are [shard, second]. A tail of a millisecond is worth one. */
 function rig(series: readonly number[], takes = true) {
-  const clock = simulatedClock()
+  const clock = simulatedClock(0, promisesOnly())
   const taken: [shard: number, second: number][] = []
   const schedule = new SnapshotSchedule(clock, { tailUs: 1_000, quietMs: 1_000 }, (shard) => {
     taken.push([shard, Math.floor(clock.monotonicMs() / 1000)])
@@ -106,4 +106,43 @@ it.each([
   await clock.advance(afterMs)
   schedule.applied(0, samples, 0)
   expect(schedule.isShortLived(0)).toBe(expected)
+})
+
+// One record of n new series takes 20 + 2.5 n µs. Polls are half a second apart, so a busy shard is taken in second 0
+it.each([
+  ['just below the least tail', 0, 391, false, []],
+  ['of the least tail, when the shard is idle', 0, 392, false, [1]],
+  ['of too few new series, while records go on', 0, 399, true, []],
+  ['of enough new series, while records go on', 0, 400, true, [1]],
+  ['of too few new series beside the snapshot', 10_000, 1_399, true, []],
+  ['just below a busy tail', 0, 3_191, false, [1]],
+  ['of a busy tail', 0, 3_192, false, [0]],
+])('a record %s', async (_, series, created, goesOn, seconds) => {
+  const { clock, taken, schedule } = rig([series])
+  schedule.applied(0, 0, created)
+  await clock.advance(700)
+  if (goesOn) schedule.applied(0, 0, 0)
+  await clock.advance(300)
+  expect(taken.map(([, second]) => second)).toEqual(seconds)
+})
+
+it('a tail that is short beside the last snapshot is neither polled, nor taken with that of another shard', async () => {
+  const { clock, taken, schedule } = rig([0, 0])
+  schedule.ended(0, 10_000)
+  schedule.applied(0, 0, 800)
+  await clock.advance(500)
+  expect(clock.pending).toBe(0)
+  schedule.applied(1, 0, 800)
+  await clock.advance(10_000)
+  expect(taken.map(([shard]) => shard)).toEqual([1])
+})
+
+it.each(['closed', 'stop'])('nothing is requested after %s, even if a snapshot ends later', async (method) => {
+  const { clock, taken, schedule } = rig([0])
+  schedule.applied(0, 100_000, 0)
+  schedule[method](0)
+  schedule.failed(0)
+  schedule.ended(0, 0)
+  await clock.advance(10_000)
+  expect(taken).toEqual([])
 })

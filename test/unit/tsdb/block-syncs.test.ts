@@ -30,7 +30,7 @@ function samplesOn(disk, directory = '/data') {
 }
 
 async function finishWithPauses(steps) {
-  for (let step = steps.next(); !step.done; ) step = steps.next(await step.value?.().then(() => true))
+  for (let step = steps.next(); !step.done;) step = steps.next(await step.value?.().then(() => true))
 }
 
 it.each([

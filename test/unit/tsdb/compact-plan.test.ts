@@ -1,7 +1,14 @@
 // The edges of the plans. compact.test.ts has the usual cases.
 import { expect, it } from 'vitest'
 import { newCompaction } from '../../../src/tsdb/block/meta.ts'
-import { blockGroups, blockRanges, mergedDescription, planCompaction, planRetention, retentionBytes } from '../../../src/tsdb/compact/plan.ts'
+import {
+  blockGroups,
+  blockRanges,
+  mergedDescription,
+  planCompaction,
+  planRetention,
+  retentionBytes,
+} from '../../../src/tsdb/compact/plan.ts'
 
 const hints = { stale: 'from-stale-series', selected: 'from-selected-series' }
 

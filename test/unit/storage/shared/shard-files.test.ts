@@ -7,6 +7,7 @@ import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
 import * as files from '../../../../src/storage/shared/shard-files.ts'
 import { blockNames } from '../../../../src/tsdb/block/directory.ts'
 import { ulidFrom } from '../../../../src/tsdb/block/ulid.ts'
+import { snapshotHeadBytes } from '../../../../src/tsdb/head/snapshot.ts'
 import { afterCrashes, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
 import { applyNext, startParts, timesOf } from '../../../support/storage/worker-parts.ts'
 import { writeBlock } from '../../../support/tsdb/blocks.ts'
@@ -29,7 +30,8 @@ function saved() {
 describe('a start', () => {
   it('uses the older snapshot if the newer one is damaged, which can be taken back for good', () => {
     const disk = saved()
-    disk.damage(`${directory}/${nameOf(10)}`, 40, Uint8Array.of(1, 2, 3))
+    // Only the checksum shows this damage
+    disk.damage(`${directory}/${nameOf(10)}`, disk.stat(`${directory}/${nameOf(10)}`).sizeBytes - 3, Uint8Array.of(1, 2, 3))
     const { shard, logged } = startParts(disk)
     expect([timesOf(shard), logged.length, files.newestSnapshotOffset(disk, '/data', 0)]).toEqual([{ a: [1] }, 1, 9])
     expect(files.setAsideNames(disk, '/data', 0)).toEqual([`damaged-${nameOf(10)}`])
@@ -77,14 +79,14 @@ describe('a start', () => {
     disk.damage(path, 8, new Uint8Array(8).fill(255))
     const { sizeBytes } = disk.stat(path)
     expect(sizes()).toEqual({ series: Math.floor(sizeBytes / 4), chunks: sizeBytes })
-    disk.damage(path, 0, Uint8Array.of(0))
+    disk.write(path, disk.read(path).subarray(0, snapshotHeadBytes - 1))
     expect([sizes(), openFiles()]).toEqual([{ series: 0, chunks: 0 }, []])
   })
 })
 
 it('reads files of any size, and reuses the memory for those that are about as large', () => {
   const [disk, buffer] = [simulatedDisk(seededRng(1)), new files.FileBuffer()]
-  const reads = [100, 110, 5, 200].map((size) => {
+  const reads = [10, 11, 5, 20].map((size) => {
     disk.write('/file', new Uint8Array(size).fill(size))
     const bytes = buffer.read(disk, '/file')
     expect(bytes).toEqual(new Uint8Array(size).fill(size))
@@ -140,7 +142,10 @@ it('removes the blocks of a replica, but none of other shards, hives or programs
 it('links what a new replica needs: the newest snapshot, decisions, chunks and blocks', () => {
   const disk = saved()
   const meta = blockOf(disk, 1, null)
-  const linked = [...files.linkShardFiles(disk, '/data', 0, '/out'), ...files.linkBlocks(disk, [{ path: `/data/${meta.ulid}`, meta }], '/out')]
+  const linked = [
+    ...files.linkShardFiles(disk, '/data', 0, '/out'),
+    ...files.linkBlocks(disk, [{ path: `/data/${meta.ulid}`, meta }], '/out'),
+  ]
   const ofShard = [nameOf(10), 'decisions-9-9', 'decisions-10-10', 'chunks/00000000'].map((name) => `shard/${name}`)
   const ofBlock = ['chunks/000001', 'index', 'meta.json', 'tombstones'].map((name) => `blocks/${meta.ulid}/${name}`)
   expect(linked).toEqual([...ofShard, ...ofBlock].map((name) => ({ name, bytes: disk.read(`/out/${name}`).length })))

@@ -153,27 +153,30 @@ describe('on a failing disk', () => {
 
 describe('when the log loses records', () => {
   it('new records with their offsets are newer than all blocks', () => {
-    const { deletions, blocks, durable } = started({ kinds: [{}, {}, {}] })
+    const { deletions, blocks, durable } = started({ kinds: [{}, {}, {}, { hints: ['replayed-until-3'] }] })
     deletions.wasCut(blocks[0], 9)
     deletions.wasCut(blocks[1], 3)
     for (const offset of [5, 6]) deletions.apply(0, offset, at(50), 0)
     deletions.regress(0, 5)
     expect([durable().deletedUntil, durable().ledger.map(({ offset }) => offset)]).toEqual([6, [5, Infinity]])
-    // A replay of the remaining records reaches only the block that was cut before them
+    // A replay of the remaining records reaches only the blocks that were cut before them
     deletions.apply(0, 5, at(1), 0)
     deletions.apply(0, 6, at(2), 0)
-    expect(blocks.map(timesIn)).toEqual([[1, 3], [3], [1, 3]]) // prettier-ignore
+    expect(blocks.map(timesIn)).toEqual([[1, 3], [3], [1, 3], [3]]) // prettier-ignore
   })
 
   it('deletions that the blocks lack do not come to count as done', () => {
-    const { deletions, manifests } = started({ kinds: [], deletedUntil: 3 })
+    const { deletions, manifests } = started({ kinds: [], deletedUntil: 5 })
     deletions.regress(0, 5)
-    expect(manifests.of(0).deletedUntil).toBe(3)
+    expect(manifests.of(0).deletedUntil).toBe(5)
   })
 
   it('only the entries of these records lose their offsets', () => {
-    const { deletions, durable } = started({ kinds: [] })
+    const { deletions, durable, disk } = started({ kinds: [] })
     for (const offset of [1, 2, 3, 4]) deletions.apply(0, offset, at(offset), 0)
+    const { operations } = disk
+    deletions.lose(0, 4, 9)
+    expect(disk.operations, 'the manifest is not written without a change').toBe(operations)
     deletions.lose(0, 1, 4)
     expect(durable().ledger.map(({ offset }) => offset)).toEqual([1, Infinity, Infinity, 4])
   })

@@ -1,10 +1,11 @@
 // What a shard does with the records of its log, and with gaps between them.
 import { describe, expect, it } from 'vitest'
 import { hashOfLabelBytes } from '../../../../protocols/bus/shard-numbers.ts'
-import { markClockCheck, markModulus } from '../../../../protocols/bus/write-batch.ts'
+import { markClockCheck, markModulus, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
 import { ByteWriter } from '../../../../src/base/bytes.ts'
 import { labelBytes } from '../../../../src/model/label-bytes.ts'
 import { writeReplicaTag } from '../../../../src/model/senders/replica-tag.ts'
+import { staleNaN } from '../../../../src/model/staleness.ts'
 import { counted } from '../../../../src/storage/shared/counts.ts'
 import { decision, decodeDecisions } from '../../../../src/storage/shared/decisions.ts'
 import { repeatOf } from '../../../../src/storage/shared/ledger.ts'
@@ -12,7 +13,9 @@ import { publisherEpochs } from '../../../../src/storage/shared/publishers.ts'
 import { setBackMsMax } from '../../../../src/storage/shared/record-bounds.ts'
 import { superseded } from '../../../../src/storage/shared/refusals.ts'
 import { RecentSamples } from '../../../../src/storage/worker/recent-samples.ts'
+import { seriesCost, SeriesUsage } from '../../../../src/tsdb/head/series-usage.ts'
 import { applyNext, deletionOf, recordOf, startParts, timesOf } from '../../../support/storage/worker-parts.ts'
+import { counterOf } from '../../../support/tsdb/histograms.ts'
 
 const publisherOf = (node, epoch) => node * publisherEpochs + epoch
 const first = { names: ['a'], samples: [[0, 1]] }
@@ -21,6 +24,14 @@ const restarted = ({ shard, snapshots, disk }) => (snapshots.now(shard), startPa
 const holdersOf = (shard) => shard.members().map((series) => shard.head.holders[series])
 function lastDecisions({ decisions, applied }) {
   return decisions.read(applied, applied).records.flatMap(([, runs]) => [...decodeDecisions(runs)])
+}
+
+/** The series `a` of one server of an HA pair. */
+function tagged(replica) {
+  const bytes = new ByteWriter(32)
+  writeReplicaTag(replica, bytes)
+  bytes.raw(labelBytes(['__name__', 'a']))
+  return bytes.written()
 }
 
 describe('publishers', () => {
@@ -41,7 +52,7 @@ describe('publishers', () => {
     const { shard } = startParts()
     applyNext(shard, { names: ['a', 'b'] })
     applyNext(shard, { names: ['c'], released: [1, 1, 7] })
-    expect(holdersOf(shard)).toEqual([0, 0, 1])
+    expect([holdersOf(shard), shard.limiter.unusedBytes]).toEqual([[0, 0, 1], 2 * seriesCost.series]) // prettier-ignore
     expect(applyNext(shard, { samples: [[0, 1], [1, 1]] }).counts[counted.unknownRef]).toBe(1) // prettier-ignore
     expect(timesOf(shard)).toEqual({ a: [], b: [], c: [1] })
   })
@@ -76,6 +87,15 @@ it('reports each record that was not stored whole, and adds only its own counts 
   expect(restarted(parts).shard.totals).toEqual(counts)
 })
 
+it('a record without samples changes only offset and sequence in a snapshot, which leaves out defaults', () => {
+  const { shard } = startParts()
+  applyNext(shard, first)
+  const { state } = shard.state()
+  applyNext(shard, {})
+  expect(shard.state().state).toEqual({ ...state, applied: 2, publishers: [{ ...state.publishers[0], lastSequence: 2 }] })
+  expect(['lacksUntilMs', 'rewoundAt', 'modulus', 'limiter'].filter((key) => key in state)).toEqual([])
+})
+
 describe('records that the log has lost', () => {
   const histories = {
     'a record': (parts) => parts,
@@ -95,14 +115,14 @@ describe('records that the log has lost', () => {
     expect([holdersOf(shard), timesOf(shard), shard.applied]).toEqual([[0], { a: [] }, last + 3])
   })
 
-  it('samples of unknown refs are logged once for each gap, and not as a bug', () => {
+  it('samples of unknown refs are logged once after the start, and once after each gap', () => {
     const { shard, logged } = startParts()
     const { counts } = applyNext(shard, first)
     for (const gap of [2, 6]) {
-      shard.skip(gap)
+      if (gap > 2) shard.skip(gap)
       for (const [i, ref] of [0, 7, 7].entries()) shard.apply(gap + i + 1, 1, gap + i, recordOf({ samples: [[ref, gap]] }), counts, [])
     }
-    expect(logged.map(({ message, offset, samples }) => [message.startsWith('BUG'), offset, samples])).toEqual([[false, 4, 1], [false, 8, 1]]) // prettier-ignore
+    expect(logged.map(({ offset, samples }) => [offset, samples])).toEqual([[4, 1], [8, 1]]) // prettier-ignore
   })
 
   it('after a lost tail, the shard lacks samples until the next record, and forgets the decisions on the tail', () => {
@@ -151,14 +171,18 @@ describe('exemplars', () => {
 
   it('of an HA pair come only from the server whose samples are stored', () => {
     const { shard, exemplars } = startParts()
-    const tagged = (replica) => {
-      const bytes = new ByteWriter(32)
-      writeReplicaTag(replica, bytes)
-      bytes.raw(labelBytes(['__name__', 'a']))
-      return bytes.written()
-    }
     applyNext(shard, { names: [tagged(11), tagged(12), 'a'], samples: [[0, 1], [1, 2]], exemplars: [[0, 1], [1, 2], [2, 3]] }) // prettier-ignore
     expect([timesOf(shard), [...exemplars.entries()].map(({ exemplar }) => exemplar.timeMs)]).toEqual([{ a: [1] }, [1, 3]])
+  })
+
+  it('follow the histograms in the decisions on their record', () => {
+    const { shard } = startParts()
+    applyNext(shard, first)
+    const builder = new WriteBatchBuilder()
+    builder.addHistogram({ ref: 0, timeMs: 2, startTimeMs: 0, histogram: counterOf(Float64Array.of(1)) })
+    builder.addExemplar({ ref: 7, labels: [], value: 1, timeMs: 2, hasTime: true })
+    applyNext(shard, builder.encode(2))
+    expect(lastDecisions(shard)).toEqual([stored, dropped])
   })
 
   it('are saved with their own shard', () => {
@@ -174,6 +198,7 @@ describe('a clock check', () => {
     const parts = startParts()
     const { shard } = parts
     applyNext(shard, { names: ['a'], samples: [[0, nowMs + aheadMs]], exemplars: [[0, nowMs + aheadMs]] })
+    applyNext(shard, { cutsStaleSeries: true })
     shard.cutUntil = cutUntil
     const cancelledAt = []
     shard.beforeRewind = () => cancelledAt.push(shard.maxTime)
@@ -186,8 +211,8 @@ describe('a clock check', () => {
   it.each([
     [setBackMsMax - 1, {}, 0],
     [setBackMsMax, { isMarked: false }, 0],
-    [setBackMsMax, {}, 2],
-    [0, { cutUntil: nowMs + setBackMsMax }, 2],
+    [setBackMsMax, {}, 3],
+    [0, { cutUntil: nowMs + setBackMsMax }, 3],
   ])('of a shard that is %i ms ahead, with %j, leaves it rewound at offset %i', (aheadMs, given, rewoundAt) => {
     expect(restarted(checked(aheadMs, given)).shard.rewoundAt).toBe(rewoundAt)
   })
@@ -198,6 +223,10 @@ describe('a clock check', () => {
     expect([shard.minTime, shard.minValidMs, logged.map(({ aheadHours }) => aheadHours)]).toEqual([Infinity, -Infinity, [24]])
     expect(applyNext(shard, { samples: [[0, nowMs]] }).isAllStored).toBe(true)
     expect(timesOf(shard)).toEqual({ a: [nowMs, nowMs + setBackMsMax] })
+    // The cut of stale series in the future must not retire those that end now
+    applyNext(shard, { samples: [[0, nowMs + 1, staleNaN]] })
+    applyNext(shard, { released: [0] })
+    expect(shard.limiter.usage.isRetired(0)).toBe(false)
   })
 })
 
@@ -209,6 +238,22 @@ describe('announcements', () => {
     const { shard } = restarted(parts)
     expect(Object.keys(timesOf(shard))).toEqual(['a', 'c', 'j'])
     expect(applyNext(shard, { samples: [[1, 1]] }).counts[counted.unknownRef]).toBe(0)
+  })
+
+  it('date a series by its writer, or else by its record', () => {
+    const { shard, head } = startParts()
+    const builder = new WriteBatchBuilder()
+    builder.announce(0, labelBytes(['__name__', 'a']), 1_234)
+    builder.announce(1, labelBytes(['__name__', 'b']))
+    applyNext(shard, builder.encode(5))
+    expect([head.created[0], head.created[1]]).toEqual([1_234, 5_000])
+  })
+
+  it('take memory for their labels without the tag of an HA pair, under a limit that outlasts their record', () => {
+    const { shard } = startParts()
+    applyNext(shard, { names: [tagged(11)], limits: { headBytesMax: 10_000 } })
+    applyNext(shard, {})
+    expect(shard.limiter.spareBytes).toBe(10_000 - SeriesUsage.bytesAtMost(1, labelBytes(['__name__', 'a']).length))
   })
 
   it('of the other half of a split shard are ignored, and do not count as refused', () => {

@@ -15,6 +15,16 @@ it.each([
   expect([shard.cutIsNear, shard.windowPassed, shard.windowStart, shard.minValidMs]).toEqual([isNear, isDue, 240_000, 190_000 + spanMs])
 })
 
+it.each([
+  [1e6, 119_999, false],
+  [500, 119_999, true],
+  [500, 120_000, false],
+])('with %i bytes of memory, the window of a sample at %i is cut as soon as it is closed: %s', (headBytesMax, oldestMs, isDue) => {
+  const { shard } = startParts()
+  applyNext(shard, { names: ['a'], samples: [[0, oldestMs], [0, 180_000]], limits: { headBytesMax } }) // prettier-ignore
+  expect(shard.windowPassed).toBe(isDue)
+})
+
 it('a cut drops old samples and the series that nobody uses, and its window stays closed after a restart', () => {
   const { shard, exemplars, snapshots, disk } = startParts()
   applyNext(shard, { names: ['a', 'b', 'c'], samples: [[0, 1], [1, 1], [2, 1], [0, windowMs + 1]], exemplars: [[1, 1]] }) // prettier-ignore
@@ -37,8 +47,19 @@ it('stale series leave on request, unless they return meanwhile', () => {
   expect([requests, shard.limiter.usage.count()]).toEqual([[3], 2])
   shard.retiring = new Set(shard.endedSeries())
   applyNext(shard, { names: ['b'] })
-  finishSteps(shard.dropRetiring())
+  expect([...shard.dropRetiring()], 'pauses').toHaveLength(1)
   expect([Object.keys(timesOf(shard)), [...shard.retiring]]).toEqual([['b', 'd', 'e'], []])
+})
+
+it('a stale series that has returned with older samples has not ended', () => {
+  const { shard, head } = startParts()
+  const limits = { accounting: 2 }
+  applyNext(shard, { names: ['a'], samples: [[0, 5, staleNaN]], limits })
+  applyNext(shard, { released: [0], cutsStaleSeries: true })
+  applyNext(shard, { names: ['a'], samples: [[0, 4]], limits })
+  applyNext(shard, { released: [0] })
+  head.outOfOrder.drop(head.outOfOrder.freeze(0))
+  expect([head.hasEnded(0), shard.endedSeries()]).toEqual([true, []])
 })
 
 it('a deleted series makes room for a new one', () => {

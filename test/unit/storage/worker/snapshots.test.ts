@@ -70,6 +70,22 @@ describe.each([
   })
 })
 
+it('a snapshot in the background goes before a compaction, syncs its file once, and frees its buffer', async () => {
+  const { disk, jobs, start, finish, trims } = started()
+  jobs.start('compaction', range(0, 1000).map(() => undefined).values(), { urgent: false }) // prettier-ignore
+  const [open, calls, buffers] = [disk.open.bind(disk), [], new Set()]
+  disk.onOperation = (operation, path) => path.includes('/snapshot-') && calls.push(operation)
+  disk.open = (path, mode) => {
+    const file = open(path, mode)
+    return path.includes('/snapshot-') ? { ...file, write: (bytes, at) => (buffers.add(bytes.buffer), file.write(bytes, at)) } : file
+  }
+  start()
+  await finish()
+  // One write has the content, and one the checksum
+  expect([trims().length, calls]).toEqual([1, ['create', 'write', 'write', 'sync', 'rename']])
+  expect(Array.from(buffers, ({ detached }) => detached)).toEqual([true])
+})
+
 it('trims the log only up to the older of two snapshots, also after a restart', () => {
   const worker = started()
   for (const timeMs of [41, 42, 43]) {
@@ -100,7 +116,8 @@ it('keeps the decisions on the records that a restart does not apply again', () 
   const { shard, snapshots, disk, append } = started()
   append(5)
   snapshots.now(shard)
-  for (const crashed of afterCrashes(disk)) expect(startParts(crashed).shard.decisions.read(1, 2)).toEqual({ until: 2, records: [[2, [6]]] })
+  for (const crashed of afterCrashes(disk))
+    expect(startParts(crashed).shard.decisions.read(1, 2)).toEqual({ until: 2, records: [[2, [6]]] })
 })
 
 it.each([
