@@ -26,7 +26,7 @@ const settingsOf = ({ hours = 0, bytes = 0, percentage = 0, threshold = 0 } = {}
 })
 
 /** A storage at 8 o'clock with three blocks of 100 bytes, on a disk of 1000 bytes. */
-function storage({ hive = undefined, shipping = null, copies = '', losses = [], logBytes = 0, ...state } = {}) {
+function storage({ hive, shipping = null, copies = '', losses = [], logBytes = 0, ...state } = {}) {
   const clock = simulatedClock(8 * hour, promisesOnly())
   const disk = Object.assign(simulatedDisk(seededRng(1)), { space: () => ({ totalBytes: 1000 }) })
   const worker = { blocks: [block(0, 2), block(2, 4), block(4, 6)], heads: [head(0)], headBytes: 0, series: 10, staleSeries: 0, ...state }

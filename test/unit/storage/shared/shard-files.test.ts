@@ -64,7 +64,7 @@ describe('a start', () => {
 
   it('counts only the series of the snapshot, in a head that has others', () => {
     const { head, shard } = startParts(undefined, { ids: [1] })
-    applyNext(shard, { names: [...'stuvwxyz'] })
+    applyNext(shard, { names: 'stuvwxyz'.split('') })
     expect(head.count).toBeGreaterThan(0)
     const given = { shard: 0, head, buffer: new files.FileBuffer(), onDamaged: expect.unreachable }
     expect(files.readSnapshot(saved(), '/data', given).series).toBe(2)

@@ -7,7 +7,7 @@ import { publisherEpochs } from '../../../../src/storage/shared/publishers.ts'
 import { selectSeries } from '../../../../src/tsdb/head/select.ts'
 import { applyNext, startParts, timesOf } from '../../../support/storage/worker-parts.ts'
 
-const names = [...'abcdefghijklmnop']
+const names = 'abcdefghijklmnop'.split('')
 const namesOf = (shard, modulus) =>
   names.filter((name) => {
     const bytes = labelBytes(['__name__', name])

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { hashOfLabelBytes } from '../../../../protocols/bus/shard-numbers.ts'
 import { markClockCheck, markModulus, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
 import { ByteWriter } from '../../../../src/base/bytes.ts'
+import { silentLogger } from '../../../../src/base/logger.ts'
 import { labelBytes } from '../../../../src/model/label-bytes.ts'
 import { writeReplicaTag } from '../../../../src/model/senders/replica-tag.ts'
 import { staleNaN } from '../../../../src/model/staleness.ts'
@@ -13,6 +14,7 @@ import { publisherEpochs } from '../../../../src/storage/shared/publishers.ts'
 import { setBackMsMax } from '../../../../src/storage/shared/record-bounds.ts'
 import { superseded } from '../../../../src/storage/shared/refusals.ts'
 import { RecentSamples } from '../../../../src/storage/worker/recent-samples.ts'
+import { Shard } from '../../../../src/storage/worker/shard.ts'
 import { seriesCost, SeriesUsage } from '../../../../src/tsdb/head/series-usage.ts'
 import { applyNext, deletionOf, recordOf, startParts, timesOf } from '../../../support/storage/worker-parts.ts'
 import { counterOf } from '../../../support/tsdb/histograms.ts'
@@ -186,9 +188,10 @@ describe('exemplars', () => {
   })
 
   it('are saved with their own shard', () => {
-    const { shards } = startParts(undefined, { ids: [0, 1], shardsTotal: 2 })
-    applyNext(shards.get(1), { ...first, exemplars: [[0, 1]] })
-    expect([0, 1].map((id) => shards.get(id).state().state.exemplars.length)).toEqual([0, 1])
+    const { head, exemplars } = startParts()
+    const shards = [0, 1].map((id) => new Shard(id, head, exemplars, silentLogger))
+    applyNext(shards[1], { ...first, exemplars: [[0, 1]] })
+    expect(shards.map((shard) => shard.state().state.exemplars.length)).toEqual([0, 1])
   })
 })
 
@@ -231,7 +234,7 @@ describe('a clock check', () => {
 })
 
 describe('announcements', () => {
-  const names = [...'abcdefghijkl']
+  const names = 'abcdefghijkl'.split('')
   it('beyond a limit are refused unless they are exempt, also after a restart', () => {
     const parts = startParts()
     applyNext(parts.shard, { names, limits: { seriesMax: 1, exempt: Uint8Array.of(0b100, 0b10) } })

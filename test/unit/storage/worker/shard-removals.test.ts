@@ -1,7 +1,9 @@
 // When samples and series leave the head of a shard.
 import { expect, it } from 'vitest'
+import { silentLogger } from '../../../../src/base/logger.ts'
 import { finishSteps } from '../../../../src/base/steps.ts'
 import { staleNaN } from '../../../../src/model/staleness.ts'
+import { Shard } from '../../../../src/storage/worker/shard.ts'
 import { applyNext, deletionOf, startParts, timesOf, windowMs } from '../../../support/storage/worker-parts.ts'
 
 it.each([
@@ -40,7 +42,7 @@ it('stale series leave on request, unless they return meanwhile', () => {
   const { shard } = startParts()
   const requests = []
   shard.onCutStaleSeries = (offset) => requests.push(offset)
-  applyNext(shard, { names: [...'abcde'], samples: [0, 1, 2, 3, 4].map((ref) => [ref, 5, ref === 3 ? 1 : staleNaN]) })
+  applyNext(shard, { names: 'abcde'.split(''), samples: [0, 1, 2, 3, 4].map((ref) => [ref, 5, ref === 3 ? 1 : staleNaN]) })
   applyNext(shard, { released: [0, 1, 2, 3] })
   expect([shard.endedSeries(), shard.limiter.usage.count()]).toEqual([[0, 1, 2], 5])
   applyNext(shard, { cutsStaleSeries: true })
@@ -74,10 +76,11 @@ it('a deleted series makes room for a new one', () => {
 })
 
 it('an abandoned shard leaves nothing in the head that it shares', () => {
-  const { shards, head, exemplars } = startParts(undefined, { ids: [0, 1], shardsTotal: 2 })
-  for (const [id, shard] of shards) applyNext(shard, { names: [`m${id}`], samples: [[0, 5]], exemplars: [[0, 5]] })
-  for (const shard of shards.values()) applyNext(shard, { samples: [[0, 4]], lateMs: 10 })
-  shards.get(0).abandon()
-  expect([...shards.values()].map(timesOf)).toEqual([{}, { m1: [4, 5] }])
+  const { head, exemplars } = startParts()
+  const shards = [0, 1].map((id) => new Shard(id, head, exemplars, silentLogger))
+  for (const shard of shards) applyNext(shard, { names: [`m${shard.id}`], samples: [[0, 5]], exemplars: [[0, 5]] })
+  for (const shard of shards) applyNext(shard, { samples: [[0, 4]], lateMs: 10 })
+  shards[0].abandon()
+  expect(shards.map(timesOf)).toEqual([{}, { m1: [4, 5] }])
   expect([head.live, exemplars.size]).toEqual([1, 1])
 })

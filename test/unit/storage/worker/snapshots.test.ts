@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { shardDirectory } from '../../../../src/storage/shared/shard-files.ts'
 import { afterCrashes, crashesDuring, watchOpenFiles } from '../../../support/storage/disk-checks.ts'
 import { applyNext, deletionOf, startParts, timesOf } from '../../../support/storage/worker-parts.ts'
 
-const directory = '/data/promhive/shards/0'
+const directory = shardDirectory('/data', 0)
 const range = (from, count) => Array.from({ length: count }, (_, i) => from + i)
 
 /** A worker whose shard has applied one record, with the samples 1 to 40 of the series `a`. */
