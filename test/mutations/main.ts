@@ -54,9 +54,10 @@ function loadsAny(file: string, paths: readonly string[]): boolean {
   return paths.some((path) => loaded.has(path))
 }
 
-/** Divides the tests that reach a mutant into rounds: first those that import its file, and the quickest first. */
+/** Divides the tests that reach a mutant into rounds: first those that import its file, also through their helpers, and the quickest first. */
 function roundsOf(mutant: Mutant, tests: readonly Test[]): Test[][] {
-  const rank = ({ file, ms }) => (importsOf(file).includes(mutant.path) ? ms / 100 : ms)
+  const isImported = (file) => importsOf(file).some((path) => path === mutant.path || (path.startsWith('test/') && isImported(path)))
+  const rank = ({ file, ms }) => (isImported(file) ? ms / 100 : ms)
   const rounds = roundsMs.map(() => [])
   let spentMs = 0
   for (const [i, test] of tests.toSorted((a, b) => rank(a) - rank(b)).entries()) {
