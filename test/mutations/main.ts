@@ -54,7 +54,7 @@ function loadsAny(file: string, paths: readonly string[]): boolean {
   return paths.some((path) => loaded.has(path))
 }
 
-/** Divides the tests that reach a mutant into rounds: first those that import its file, also through their helpers, and the quickest first. */
+/** Divides a mutant's tests into rounds: first those that import its file or a helper that does, and the quickest first. */
 function roundsOf(mutant: Mutant, tests: readonly Test[]): Test[][] {
   const isImported = (file) => importsOf(file).some((path) => path === mutant.path || (path.startsWith('test/') && isImported(path)))
   const rank = ({ file, ms }) => (isImported(file) ? ms / 100 : ms)

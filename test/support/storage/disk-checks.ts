@@ -11,6 +11,9 @@ export function afterCrashes(disk: SimulatedDisk): SimulatedDisk[] {
   })
 }
 
+/** A copy of the disk that has lost every name and every byte that was not synced. */
+export const afterPowerCut = (disk: SimulatedDisk): SimulatedDisk => afterCrashes(disk)[0]
+
 /** The disks that a crash before any operation of `work` could leave. */
 export async function crashesDuring(disk: SimulatedDisk, work: () => unknown): Promise<SimulatedDisk[]> {
   const crashed: SimulatedDisk[] = []

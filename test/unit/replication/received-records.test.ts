@@ -6,7 +6,7 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { afterPromises } from '../../../src/ports/node/turn.ts'
-import { afterPowerCut } from '../../support/hive/power-cut.ts'
+import { afterPowerCut } from '../../support/storage/disk-checks.ts'
 import { recordingLogger } from '../../support/hive/recorded-lines.ts'
 
 const recordOf = (offset) => ({ offset, publisher: 2 ** 40 + 7, sequence: offset + 0.5, bytes: new Uint8Array(500).fill(offset) })

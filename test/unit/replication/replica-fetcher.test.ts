@@ -12,7 +12,7 @@ import { blockNames } from '../../../src/tsdb/block/directory.ts'
 import { readMeta } from '../../../src/tsdb/block/meta.ts'
 import { Tombstones, writeTombstones } from '../../../src/tsdb/block/tombstones.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
-import { afterPowerCut } from '../../support/hive/power-cut.ts'
+import { afterPowerCut } from '../../support/storage/disk-checks.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 
 const [a, b, c] = [1, 2, 3].map((timeMs) => ulidFrom(timeMs, ''))

@@ -10,7 +10,7 @@ import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { readMeta } from '../../../src/tsdb/block/meta.ts'
 import { readOrigin } from '../../../src/storage/shared/origin-file.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { afterPowerCut } from '../../support/hive/power-cut.ts'
+import { afterPowerCut } from '../../support/storage/disk-checks.ts'
 import { nextTurn } from '../../../src/ports/node/turn.ts'
 
 const rowAt = (timeMs) => [{ labels: { __name__: 'm' }, samples: [[timeMs, 1]] }]
