@@ -10,6 +10,8 @@ export type Alert = Readonly<{
   identity: AlertIdentity
   annotations: Labels
   startsAt: Moment
+  /** Read it with `latestStartMs`. Absent in a sender's update without a start. */
+  latestStartMs?: number
   /** Resolved from then on. */
   endsAt: Moment
   /** The sender gave no end, so the alert ends `resolve_timeout` after its last update. */
@@ -92,6 +94,21 @@ export function isHeld(alert: Alert, atMs: number): boolean {
   return !isResolved(alert, atMs) && confirmedUntilMs(alert) <= atMs
 }
 
+/**
+ * The latest start that a sender has reported while the alert was firing; `startsAt` is the earliest. It advances if the alert fires again
+ * after a resolution that never arrived.
+ */
+export function latestStartMs(alert: Alert): number {
+  return alert.latestStartMs ?? alert.startsAt.ms
+}
+
+function latestStartAfter(before: Alert, next: Alert, nowMs: number): number {
+  if (isResolved(before, nowMs)) return latestStartMs(next)
+  // An update without a start continues the incident, unless its sender could not be heard for a while
+  const isContinued = next.latestStartMs === undefined && !isHeld(before, nowMs)
+  return isContinued ? latestStartMs(before) : Math.max(latestStartMs(before), latestStartMs(next))
+}
+
 function compareMoments(a: Moment, b: Moment): number {
   return a.ms - b.ms || a.nanos - b.nanos
 }
@@ -103,11 +120,12 @@ function compareMoments(a: Moment, b: Moment): number {
  */
 export function mergeAlert(before: Alert, next: Alert, nowMs: number): Alert {
   const isWithin = (moment: Moment): boolean => compareMoments(moment, before.startsAt) > 0 && compareMoments(moment, before.endsAt) < 0
-  if (!isWithin(next.endsAt) && !isWithin(next.startsAt)) return next
+  const latestMs = latestStartAfter(before, next, nowMs)
+  if (!isWithin(next.endsAt) && !isWithin(next.startsAt)) return latestMs === latestStartMs(next) ? next : { ...next, latestStartMs: latestMs }
   const startsAt = compareMoments(before.startsAt, next.startsAt) < 0 ? before.startsAt : next.startsAt
   const oldEndHolds = isResolved(next, nowMs) ? isResolved(before, nowMs) : !before.endsByTimeout
   const endsAt = oldEndHolds && compareMoments(before.endsAt, next.endsAt) > 0 ? before.endsAt : next.endsAt
-  return { ...next, startsAt, endsAt }
+  return { ...next, startsAt, endsAt, latestStartMs: latestMs }
 }
 
 /** The order of alerts in notifications: by job, by instance, then by their labels. */

@@ -26,11 +26,12 @@ export function completeAlert(
   options: Readonly<{ nowMs: number; resolveTimeoutMs: number; identityOf: (labels: Labels) => AlertIdentity }>,
 ): Alert {
   const { nowMs, resolveTimeoutMs, identityOf } = options
-  const end = given(endsAt)
+  const [start, end] = [given(startsAt), given(endsAt)]
   return {
     identity: identityOf(labels),
     annotations,
-    startsAt: given(startsAt) ?? end ?? momentOf(nowMs),
+    startsAt: start ?? end ?? momentOf(nowMs),
+    ...(start !== null && { latestStartMs: start.ms }),
     endsAt: end ?? momentOf(nowMs + resolveTimeoutMs),
     endsByTimeout: end === null,
     updatedAtMs: nowMs,

@@ -1,0 +1,26 @@
+// The comment that marks a silence as an acknowledgement:
+//
+//   Acknowledged: new disks are ordered (alert 5ef77f1f8a3ecaa4, firing since 2026-01-02T03:04:05.000Z)
+//
+// The marker is in the comment because every version of Alertmanager and karma shows and keeps that, unlike annotations. It does not begin
+// with karma's `ACK!`, because kthxbye would then extend the silence past its time limit.
+
+export type AcknowledgementComment = Readonly<{
+  /** May be empty. */
+  note: string
+  fingerprint: string
+  /** The start of the incident. */
+  firingSinceMs: number
+}>
+
+export function printAcknowledgementComment({ note, fingerprint, firingSinceMs }: AcknowledgementComment): string {
+  return `Acknowledged${note === '' ? '' : `: ${note}`} (alert ${fingerprint}, firing since ${new Date(firingSinceMs).toISOString()})`
+}
+
+/** Null for any other comment. */
+export function parseAcknowledgementComment(comment: string): AcknowledgementComment | null {
+  const [, note = '', fingerprint, time = ''] = pattern.exec(comment) ?? []
+  const firingSinceMs = Date.parse(time)
+  return fingerprint === undefined || Number.isNaN(firingSinceMs) ? null : { note, fingerprint, firingSinceMs }
+}
+const pattern = /^Acknowledged(?:: (.*))? \(alert ([0-9a-f]{16}), firing since ([-+\d:.T]{23,26}Z)\)$/s
