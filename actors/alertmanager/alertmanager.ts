@@ -17,13 +17,14 @@ import { afterClockStep, ClockSteps } from '../../src/alerting/alerts/clock-step
 import { checkAlert, completeAlert, type PostedAlert } from '../../src/alerting/alerts/posted-alert.ts'
 import { isNewer, maySweep, nextVersion } from '../../src/alerting/alerts/versions.ts'
 import type { MatcherMode } from '../../src/alerting/matching/matchers.ts'
+import { silencesOf } from '../../src/alerting/muting/acknowledgements.ts'
 import { Inhibitor, type Inhibition } from '../../src/alerting/muting/inhibition.ts'
 import { TimeIntervals } from '../../src/alerting/muting/time-intervals.ts'
 import { alertCreated } from '../../src/alerting/events/event-data.ts'
 import { recordedSilences } from '../../src/alerting/events/recorded-silences.ts'
 import type { EventRecorder } from '../../src/alerting/events/recorder.ts'
 import { Decisions } from '../../src/alerting/notifying/decisions.ts'
-import { mutingIntervals, silencesOf } from '../../src/alerting/notifying/group-snapshot.ts'
+import { mutingIntervals } from '../../src/alerting/notifying/group-snapshot.ts'
 import type { NotificationMetrics } from '../../src/alerting/notifying/notification-metrics.ts'
 import { Pipeline, type PipelineOptions } from '../../src/alerting/notifying/pipeline.ts'
 import { notifiedAlert } from '../../src/alerting/notifying/integration-notifier.ts'
@@ -57,6 +58,8 @@ export type AlertmanagerOptions = Readonly<{
   /** Entries of the notification log also name muted alerts. */
   mutedInLog?: boolean
   alertNamesInMetrics: boolean
+  /** Receivers that were notified of an alert get its resolution even if it is silenced. */
+  sendsSilencedResolved?: boolean
 }>
 
 /** Receivers of a configuration, and a function that evaluates the templates in the labels of its routes. */
@@ -245,7 +248,7 @@ export class Alertmanager {
 
   #run(config: AlertmanagerConfig, owner: ConfigOwner): void {
     const { clock, random, runtime, log, peer, sends, notificationMetrics, events } = this.#deps
-    const { externalUrl, mutedInLog = false, peerTimeoutMs, startDelayMs } = this.options
+    const { externalUrl, mutedInLog = false, sendsSilencedResolved = false, peerTimeoutMs, startDelayMs } = this.options
     const logger = owner === null ? this.#deps.logger : this.#deps.logger.child({ tenant: owner })
     const { tree, inhibitRules } = effectiveRouting(config, owner, this.#tenancy)
     const used = new Set(Array.from(tree.all(), ({ receiver }) => receiver))
@@ -267,7 +270,13 @@ export class Alertmanager {
     const shared = { random, logger, log, peer, sends, peerTimeoutMs, decisions, events, externalUrl, mutedInLog }
     const pipeline = new Pipeline(
       { ...shared, clock: this.#pipelineClock, metrics: notificationMetrics },
-      { inhibitor: { inhibitionOf: (alert, nowMs) => this.#inhibitionOf(alert, nowMs) }, intervals, silences: this.silences, ...opened },
+      {
+        inhibitor: { inhibitionOf: (alert, nowMs) => this.#inhibitionOf(alert, nowMs) },
+        intervals,
+        silences: this.silences,
+        sendsSilencedResolved,
+        ...opened,
+      },
       before?.pipeline,
     )
     const alerts = this.retained(before?.dispatcher.all() ?? [])
@@ -452,10 +461,10 @@ export class Alertmanager {
     return group.dueMs - this.#deps.clock.monotonicMs()
   }
   /** The silences and alerts that suppress an alert now. */
-  suppressionOf(alert: AlertIdentity): Readonly<{ silencedBy: readonly string[]; inhibitedBy: readonly string[] }> {
+  suppressionOf(alert: Alert): Readonly<{ silencedBy: readonly string[]; inhibitedBy: readonly string[] }> {
     const nowMs = this.nowMs()
-    const inhibition = this.#inhibitionOf(alert, nowMs)
-    const silencedBy = silencesOf(alert.labels, this.silences, nowMs)
+    const inhibition = this.#inhibitionOf(alert.identity, nowMs)
+    const silencedBy = silencesOf(alert, this.silences, nowMs).ids
     if (inhibition === null && silencedBy.length === 0) return notSuppressed
     return { silencedBy, inhibitedBy: inhibition === null ? [] : [inhibition.source.fingerprint] }
   }

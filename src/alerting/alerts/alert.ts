@@ -121,7 +121,8 @@ function compareMoments(a: Moment, b: Moment): number {
 export function mergeAlert(before: Alert, next: Alert, nowMs: number): Alert {
   const isWithin = (moment: Moment): boolean => compareMoments(moment, before.startsAt) > 0 && compareMoments(moment, before.endsAt) < 0
   const latestMs = latestStartAfter(before, next, nowMs)
-  if (!isWithin(next.endsAt) && !isWithin(next.startsAt)) return latestMs === latestStartMs(next) ? next : { ...next, latestStartMs: latestMs }
+  if (!isWithin(next.endsAt) && !isWithin(next.startsAt))
+    return latestMs === latestStartMs(next) ? next : { ...next, latestStartMs: latestMs }
   const startsAt = compareMoments(before.startsAt, next.startsAt) < 0 ? before.startsAt : next.startsAt
   const oldEndHolds = isResolved(next, nowMs) ? isResolved(before, nowMs) : !before.endsByTimeout
   const endsAt = oldEndHolds && compareMoments(before.endsAt, next.endsAt) > 0 ? before.endsAt : next.endsAt

@@ -1,15 +1,15 @@
 // An acknowledgement is a silence for one incident of one alert. Its matchers are the alert's labels, and its comment names the alert and
-// the start of the incident (protocols/alertmanager/acknowledgement.ts). Other programs see an ordinary silence.
+// the start of the incident (protocols/http/acknowledgements.ts). Other programs see an ordinary silence.
 //
 // The pipeline expires it when the incident is over, but nothing here relies on that: an acknowledgement that a partition or a backup has
 // kept active mutes no later incident. A restarted sender also reports a later start. That cannot be distinguished from a new outage whose
 // predecessor's end was lost, so repeats resume: a needless page is safer than a missing one.
 //
 // The `ACK!` silences of karma and kthxbye remain ordinary ones, because they name no incident and often cover many alerts.
-import { parseAcknowledgementComment, printAcknowledgementComment } from '../../../protocols/alertmanager/acknowledgement.ts'
-import { labelsFromObject, labelsToObject } from '../../model/labels.ts'
+import { parseAcknowledgementComment, printAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
+import { labelPairs, labelsFrom } from '../../model/labels.ts'
 import { AlertIdentity, isResolved, latestStartMs, type Alert } from '../alerts/alert.ts'
-import type { Silence, SilenceDraft } from '../shared-state.ts'
+import { silenceState, type Silence, type SilenceDraft, type Silences } from '../shared-state.ts'
 
 export type Acknowledgement = Readonly<{
   silenceId: string
@@ -25,11 +25,14 @@ export type Acknowledgement = Readonly<{
 }>
 
 /** The silence that acknowledges the current incident of an alert. */
-export function acknowledgementDraft(alert: Alert, { name, note, endsAtMs }: Pick<Acknowledgement, 'name' | 'note' | 'endsAtMs'>): SilenceDraft {
+export function acknowledgementDraft(
+  alert: Alert,
+  { name, note, endsAtMs }: Pick<Acknowledgement, 'name' | 'note' | 'endsAtMs'>,
+): SilenceDraft {
   const { labels, fingerprint } = alert.identity
   return {
     id: '',
-    matcherSets: [Object.entries(labelsToObject(labels)).map(([label, value]) => ({ name: label, kind: '=', value }))],
+    matcherSets: [Array.from(labelPairs(labels), ([label, value]) => ({ name: label, kind: '=', value }))],
     startsAtMs: null,
     endsAtMs,
     createdBy: name,
@@ -44,19 +47,48 @@ export function acknowledgementOf(silence: Silence): Acknowledgement | null {
   const comment = parseAcknowledgementComment(silence.comment)
   if (comment === null || matcherSets.length !== 1) return null
   const pairs = matcherSets[0]!.filter(({ kind }) => kind === '=').map((matcher) => [matcher.name, matcher.value] as const)
-  const alert = new AlertIdentity(labelsFromObject(Object.fromEntries(pairs)))
+  const alert = new AlertIdentity(labelsFrom(pairs))
   if (alert.fingerprint !== comment.fingerprint) return null
   return { silenceId, alert, firingSinceMs: comment.firingSinceMs, name, note: comment.note, startsAtMs, endsAtMs }
 }
 
+export type AlertSilences = Readonly<{
+  /** Sorted ids of the active silences that apply to the alert, including acknowledgements. */
+  ids: readonly string[]
+  isAcknowledged: boolean
+  /** Ids of the alert's acknowledgements that are still active, although their incident has ended. */
+  ended: readonly string[]
+}>
+const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [] }
+
+export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, nowMs: number): AlertSilences {
+  const found = silences.matching(alert.identity.labels)
+  if (found.length === 0) return noSilences
+  const ids: string[] = []
+  const ended: string[] = []
+  let isAcknowledged = false
+  for (const silence of found) {
+    if (silenceState(silence, nowMs) !== 'active') continue
+    const acknowledgement = acknowledgementOf(silence)
+    if (acknowledgement !== null) {
+      // The matchers also match alerts with more labels
+      if (acknowledgement.alert.key !== alert.identity.key) continue
+      if (isOver(acknowledgement, alert, nowMs)) ended.push(silence.id)
+      if (!covers(acknowledgement, alert)) continue
+      isAcknowledged = true
+    }
+    ids.push(silence.id)
+  }
+  return { ids: ids.sort(), isAcknowledged, ended }
+}
+
 /** Whether this is the acknowledged incident. An earlier start is no new incident: the other server of an HA pair has seen it first. */
-export function covers(acknowledgement: Acknowledgement, alert: Alert): boolean {
-  return acknowledgement.alert.key === alert.identity.key && latestStartMs(alert) <= acknowledgement.firingSinceMs
+function covers(acknowledgement: Acknowledgement, alert: Alert): boolean {
+  return latestStartMs(alert) <= acknowledgement.firingSinceMs
 }
 
 /** Whether the alert shows that the acknowledged incident has ended. Expiring affects all peers, so it needs more evidence than paging. */
-export function isOver({ alert: { key }, firingSinceMs, startsAtMs }: Acknowledgement, alert: Alert, nowMs: number): boolean {
-  if (key !== alert.identity.key) return false
+function isOver({ firingSinceMs, startsAtMs }: Acknowledgement, alert: Alert, nowMs: number): boolean {
   // A peer that is behind may still have the resolution of the previous incident
   if (isResolved(alert, nowMs)) return alert.endsAt.ms >= Math.min(firingSinceMs, startsAtMs)
   // A start before the acknowledgement may be from a sender that the acknowledging peer has not heard

@@ -27,6 +27,8 @@ export type DecisionView = Readonly<{
   repeatIntervalMs: number
   /** Whether this peer has waited for others that have all its alerts. */
   isBackup?: boolean
+  /** Whether the receiver was notified of a silenced alert that still fires, and will get its resolution. */
+  staysFiring?: boolean
 }>
 
 export type Decision =
@@ -52,7 +54,8 @@ export function decide(view: DecisionView): Decision {
   const firstReason = first === snapshot ? reason : reasonOf(view, first)
   if (firstReason === 'none') return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')
   if (firstReason === 'held') return end('earlier', 'changes since this peer began to wait follow at the next flush')
-  return { kind: !sendResolved && hashesOf(snapshot).firing.length === 0 ? 'record' : 'send', reason }
+  const kind = !sendResolved && hashesOf(snapshot).firing.length === 0 ? 'record' : 'send'
+  return { kind, reason: reason === 'all alerts resolved' && view.staysFiring === true ? 'some alerts resolved' : reason }
 }
 
 function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionView, snapshot: GroupSnapshot): NotificationReason | 'held' {
@@ -62,11 +65,21 @@ function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionVie
   const isHeldBack = due === 'repeat interval elapsed' && notifiable.every((alert) => isResolved(alert, atMs) || isHeld(alert, atMs))
   if (due !== 'none' && !isHeldBack) return due
   const reason = isHeldBack ? 'held' : 'none'
-  // a later notification has replaced the one whose response was lost
-  if (unsure === undefined || (entry !== null && entry.sentMonotonicMs >= unsure.monotonicMs)) return reason
+  if (unsure === undefined || isReplaced(unsure, entry)) return reason
   if (firing.some((hash) => unsure.resolved.has(hash))) return 'new alerts added'
   if (!resolved.some((hash) => unsure.firing.has(hash))) return reason
   return firing.length === 0 ? 'all alerts resolved' : 'some alerts resolved'
+}
+
+/** Whether a later notification has replaced the one whose response was lost. */
+function isReplaced(unsure: Unsure, entry: LastNotification | null): boolean {
+  return entry !== null && entry.sentMonotonicMs >= unsure.monotonicMs
+}
+
+/** Hashes of the alerts that a receiver may believe to be firing. */
+export function notifiedHashes(entry: LastNotification | null, unsure: Unsure | undefined): Iterable<bigint> {
+  const logged = entry?.firing ?? []
+  return unsure === undefined || isReplaced(unsure, entry) ? logged : [...logged, ...unsure.firing]
 }
 
 export function hashesOf(snapshot: GroupSnapshot): Readonly<{ firing: readonly bigint[]; resolved: readonly bigint[] }> {

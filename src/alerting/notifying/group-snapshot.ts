@@ -3,19 +3,21 @@
 //   all alerts ─▶ inhibited? ─▶ outside of the route's active times, or within its mute times? ─▶ silenced? ─▶ notifiable
 //
 // Source of the order: alertmanager notify/notify.go, PipelineBuilder.
-import type { Labels } from '../../model/labels.ts'
 import { compareAlerts, isResolved, type Alert, type AlertIdentity } from '../alerts/alert.ts'
+import { silencesOf } from '../muting/acknowledgements.ts'
 import type { Inhibition, Inhibitor } from '../muting/inhibition.ts'
 import type { TimeIntervals } from '../muting/time-intervals.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { Route } from '../routing/route.ts'
-import { silenceState, type Silences } from '../shared-state.ts'
+import type { Silences } from '../shared-state.ts'
 
 /** Everything that can mute alerts. */
 export type Muting = Readonly<{
   inhibitor: Pick<Inhibitor, 'inhibitionOf'>
   intervals: TimeIntervals
-  silences: Pick<Silences, 'matching' | 'get'>
+  silences: Pick<Silences, 'matching' | 'get' | 'expire'>
+  /** Receivers that were notified of an alert get its resolution even if it is silenced, as they do if it is acknowledged. */
+  sendsSilencedResolved?: boolean
 }>
 
 export type GroupSnapshot = Readonly<{
@@ -27,6 +29,10 @@ export type GroupSnapshot = Readonly<{
    * so that it does not change while notifications are sent.
    */
   notifiable: readonly Alert[]
+  /** Silenced alerts whose resolution is sent all the same, to the receivers that were notified of them: see `forReceiver`. */
+  followed: readonly Alert[]
+  /** Ids of the acknowledgements to expire. */
+  endedAcknowledgements: readonly string[]
   /** Resolved alerts of the whole group. */
   resolved: readonly Alert[]
   inhibited: readonly Readonly<{ alert: AlertIdentity; by: Inhibition }>[]
@@ -45,7 +51,7 @@ export function mutedHashes({ inhibited, silenced, muted }: GroupSnapshot): BigU
 
 export function snapshotOf(
   group: AlertGroup,
-  { inhibitor, intervals, silences }: Muting,
+  { inhibitor, intervals, silences, sendsSilencedResolved = false }: Muting,
   nowMs: number,
   monotonicMs: number,
 ): GroupSnapshot {
@@ -54,22 +60,29 @@ export function snapshotOf(
   const silenced: { alert: AlertIdentity; by: readonly string[] }[] = []
   const muted: AlertIdentity[] = []
   const notifiable: Alert[] = []
+  const followed: Alert[] = []
+  const endedAcknowledgements: string[] = []
   const { by: mutedBy, reason: muteReason } = timeMute(group.route, intervals, nowMs)
   for (const alert of alerts) {
     const { identity } = alert
+    const { ids: by, isAcknowledged, ended } = silencesOf(alert, silences, nowMs)
+    endedAcknowledgements.push(...ended)
+    if (mutedBy.length === 0 && (isAcknowledged || (sendsSilencedResolved && by.length > 0))) {
+      followed.push(alert)
+      if (isResolved(alert, nowMs)) continue
+    }
     const inhibition = inhibitor.inhibitionOf(identity, nowMs)
     if (inhibition !== null) inhibited.push({ alert: identity, by: inhibition })
     else if (mutedBy.length > 0) muted.push(identity)
-    else {
-      const by = silencesOf(identity.labels, silences, nowMs)
-      if (by.length > 0) silenced.push({ alert: identity, by })
-      else notifiable.push(alert)
-    }
+    else if (by.length > 0) silenced.push({ alert: identity, by })
+    else notifiable.push(alert)
   }
   return {
     atMs: nowMs,
     monotonicMs: Math.floor(monotonicMs),
     notifiable,
+    followed,
+    endedAcknowledgements,
     resolved: alerts.filter((alert) => isResolved(alert, nowMs)),
     inhibited,
     silenced,
@@ -77,6 +90,18 @@ export function snapshotOf(
     mutedBy,
     muteReason,
   }
+}
+
+/**
+ * The snapshot for a receiver that believes these alerts to be firing. The resolutions of such followed alerts become notifiable. Those that
+ * still fire remain in `followed`: they cause no notification, but keep the group from being resolved.
+ */
+export function forReceiver(snapshot: GroupSnapshot, notified: Iterable<bigint>): GroupSnapshot {
+  if (snapshot.followed.length === 0) return snapshot
+  const hashes = new Set(notified)
+  const known = snapshot.followed.filter(({ identity }) => hashes.has(identity.hash))
+  const { resolved = [], firing = [] } = Object.groupBy(known, (alert) => (isResolved(alert, snapshot.atMs) ? 'resolved' : 'firing'))
+  return { ...snapshot, notifiable: [...snapshot.notifiable, ...resolved].sort(compareAlerts), followed: firing }
 }
 
 /**
@@ -99,14 +124,3 @@ export function mutingIntervals(route: Parameters<typeof timeMute>[0], intervals
   const { by, reason } = timeMute(route, intervals, nowMs)
   return reason === 'mute_time_interval' ? by : [...by, ...intervals.holding(route.muteTimeIntervals, nowMs)]
 }
-
-/** Sorted ids of the active silences that match. */
-export function silencesOf(labels: Labels, silences: Pick<Silences, 'matching'>, nowMs: number): readonly string[] {
-  const found = silences.matching(labels)
-  if (found.length === 0) return noIds
-  return found
-    .filter((silence) => silenceState(silence, nowMs) === 'active')
-    .map(({ id }) => id)
-    .sort()
-}
-const noIds: readonly string[] = []

@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert.ts'
 import { Cancel } from '../../base/cancel.ts'
 import type { Labels } from '../../model/labels.ts'
-import { isResolved, type Alert } from '../alerts/alert.ts'
+import { compareAlerts, isResolved, type Alert } from '../alerts/alert.ts'
 import { notified } from '../events/event-data.ts'
 import type {
   FailureReason,
@@ -21,11 +21,11 @@ import type {
 } from '../notification.ts'
 import type { AlertGroup } from '../routing/alert-group.ts'
 import type { LoggedNotification, NotifiedReceiver } from '../shared-state.ts'
-import { decide, hashesOf, type Outcome, type Unsure } from './decide.ts'
+import { decide, hashesOf, notifiedHashes, type Outcome, type Unsure } from './decide.ts'
 import { afterFallback, type DecisionKind } from './decisions.ts'
 import type { Ending } from './ending.ts'
 import { Gate } from './gate.ts'
-import { mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
+import { forReceiver, mutedHashes, type GroupSnapshot } from './group-snapshot.ts'
 import { turnMs, type PipelineDependencies } from './dependencies.ts'
 import { logKeepMs, nextFlushMsMax, repeatMs } from './reason.ts'
 import { sendMsMax } from './running-sends.ts'
@@ -65,6 +65,7 @@ type Round = {
   startedMs: number | null
   /** Until when this round waits at most for each peer that it has seen sending. */
   readonly waitsUntilMs: Map<string, number>
+  /** As `forReceiver` returns it. */
   snapshot: GroupSnapshot
   attempts: number
   /** Average wait before the next attempt. */
@@ -111,6 +112,7 @@ export class IntegrationNotifier {
     const progress = { startedMs: null, waitsUntilMs: new Map<string, number>(), attempts: 0, retryMs: firstRetryMs, problem: tooLate }
     const round: Round = { group, receiver, name, gate, endMs, snapshot: second, ...progress }
     const repeatIntervalMs = repeatMs(group.route, log.retentionMs)
+    let latest = second
     let isCounted = false
     let admission: 'outside' | 'inside' | 'refused' = 'outside'
     try {
@@ -118,24 +120,27 @@ export class IntegrationNotifier {
         if (admission === 'outside' && this.#untilPeersEndMs(round, 0) > 0) {
           await this.#waitForPeers(round)
           if (this.#ending.isLeaving) return 'failed'
-          round.snapshot = snapshotAgain()
+          latest = snapshotAgain()
         }
-        const { snapshot, attempts } = round
+        const { attempts } = round
         // another peer may have notified the receiver while this one waited or between two attempts
         const entry = log.lookUp(group.key, name)
         const unsure = this.#unsure.get(sendKey(group, name))
+        const known = notifiedHashes(entry, unsure)
+        const snapshot = (round.snapshot = forReceiver(latest, known))
+        const staysFiring = snapshot.followed.length > 0
         const settings = { sendResolved: receiver.sendResolved, repeatIntervalMs, isBackup: first !== second && peer.sharesAlerts === true }
-        const decision = decide({ first, snapshot, entry, unsure, attempts, ...settings })
+        const decision = decide({ first: forReceiver(first, known), snapshot, entry, unsure, attempts, staysFiring, ...settings })
         if (decision.kind === 'hold') {
           this.#note(group, name, snapshot, 'held', unconfirmed)
           await this.#keepInLog(group, entry)
           return 'settled'
         }
         if (decision.kind === 'end') {
-          if (decision.outcome === 'settled') this.#unsure.delete(sendKey(group, name))
+          if (decision.outcome === 'settled' && !staysFiring) this.#unsure.delete(sendKey(group, name))
           // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would sometimes get duplicates.
           if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(turnMs(this.#deps))
-          this.#note(group, name, snapshot, 'deduplicated', decision.why)
+          if (snapshot.notifiable.length > 0) this.#note(group, name, snapshot, 'deduplicated', decision.why)
           if (decision.outcome === 'settled') await this.#keepInLog(group, entry)
           return decision.outcome
         }
@@ -157,7 +162,7 @@ export class IntegrationNotifier {
           const sinceMs = clock.monotonicMs()
           admission = (await gate.enter(round.endMs - attemptMsMin, attempts > 0)) ? 'inside' : 'refused'
           const waitedMs = clock.monotonicMs() - sinceMs
-          if (waitedMs >= staleMs) round.snapshot = snapshotAgain()
+          if (waitedMs >= staleMs) latest = snapshotAgain()
           if (waitedMs > 0 || admission === 'refused') continue
         }
         const result = await this.#attempt(round, this.#notification(round, reason, data, entry))
@@ -264,7 +269,7 @@ export class IntegrationNotifier {
     const entry = {
       groupKey: key,
       receiver,
-      firing: BigUint64Array.from(firing),
+      firing: BigUint64Array.from([...firing, ...snapshot.followed.map(({ identity }) => identity.hash)]),
       resolved: BigUint64Array.from(resolved),
       data,
       ...(mutedInLog && { muted: mutedHashes(snapshot) }),
@@ -288,7 +293,7 @@ export class IntegrationNotifier {
       notified({
         group,
         groupId: events.idOf(group),
-        alerts: receiver.sendResolved ? snapshot.notifiable : snapshot.notifiable.filter((alert) => !isResolved(alert, snapshot.atMs)),
+        alerts: alertsToSend(snapshot).filter((alert) => receiver.sendResolved || !isResolved(alert, snapshot.atMs)),
         quiet: [...group.alerts()].filter(({ identity }) => quiet.has(identity)),
         reason,
         integration: name.integration,
@@ -318,7 +323,7 @@ export class IntegrationNotifier {
     data: ReceiverData,
     previous: LoggedNotification | null,
   ): Notification {
-    const notifiable = snapshot.notifiable.map((alert) => notifiedAlert(alert, snapshot.atMs))
+    const notifiable = alertsToSend(snapshot).map((alert) => notifiedAlert(alert, snapshot.atMs))
     const alerts = Object.freeze(receiver.sendResolved ? notifiable : notifiable.filter(({ status }) => status === 'firing'))
     return Object.freeze({
       groupKey: group.key,
@@ -357,6 +362,12 @@ export class IntegrationNotifier {
     if (gate === undefined) this.#gates.set(receiver, (gate = new Gate(this.#deps.clock, this.#ending.whenLeft)))
     return gate
   }
+}
+
+/** A notification with only resolved alerts closes the receiver's incident, so it also gets the followed alerts that still fire. */
+function alertsToSend({ notifiable, followed, atMs }: GroupSnapshot): readonly Alert[] {
+  if (followed.length === 0 || notifiable.some((alert) => !isResolved(alert, atMs))) return notifiable
+  return [...notifiable, ...followed].sort(compareAlerts)
 }
 
 function asksForPause({ retry, waitMs, reason }: Extract<SendResult, { kind: 'failed' }>): boolean {

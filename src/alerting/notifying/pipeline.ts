@@ -23,6 +23,8 @@ export type PipelineOptions = Muting &
     routeLabels: RouteLabels
   }>
 
+const mayNotify = ({ notifiable, followed }: GroupSnapshot): boolean => notifiable.length > 0 || followed.length > 0
+
 export class Pipeline {
   readonly #deps: PipelineDependencies
   readonly #options: PipelineOptions
@@ -101,8 +103,8 @@ export class Pipeline {
     const first = this.#snapshot(group)
     this.#reportSuppressed(first)
     let second = first
-    if (first.notifiable.length > 0 && peer.position() > 0) {
-      const identities = first.notifiable.map(({ identity }) => identity)
+    if (mayNotify(first) && peer.position() > 0) {
+      const identities = [...first.notifiable, ...first.followed].map(({ identity }) => identity)
       decisions.note(group.key, 'waiting', first.atMs, identities, `peer ${peer.position() + 1} of ${peer.members().length}`)
       await this.#waitForTurn()
       await this.#ending.orLeaving(peer.settled)
@@ -113,14 +115,16 @@ export class Pipeline {
       if (group.key !== key) return
       second = this.#snapshot(group)
     }
-    const isQuiet = first.notifiable.length === 0 || second.notifiable.length === 0
+    const isQuiet = !mayNotify(first) || !mayNotify(second)
     const snapshotAgain = (): GroupSnapshot => this.#snapshot(group)
     const outcomes = isQuiet
       ? []
       : await Promise.all(this.#receiversOf(group).map((one) => this.#notifier.notify(group, one, first, second, snapshotAgain)))
     if (second.notifiable.length === 0 && this.#deps.mutedInLog === true) await this.#noteMuted(group, mutedHashes(second))
+    const { resolved: settled, endedAcknowledgements } = isQuiet || outcomes.includes('earlier') ? first : second
+    // Only now, because an inhibition or another silence would otherwise hold back the resolution
+    if (endedAcknowledgements.length > 0) await Promise.all(endedAcknowledgements.map((id) => this.#options.silences.expire(id)))
     if (outcomes.includes('failed')) return
-    const settled = isQuiet || outcomes.includes('earlier') ? first.resolved : second.resolved
     // alerts that have changed since, because they fire again, stay in the group
     const gone = settled.filter((alert) => group.has(alert))
     if (gone.length > 0) await this.#forget(group, gone)

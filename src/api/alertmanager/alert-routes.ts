@@ -74,9 +74,9 @@ export async function readAlerts(body: unknown, clock: EdgeClock): Promise<Poste
 function alertFilter(backend: AlertmanagerBackend, form: Form): (alert: Alert) => Suppression | null {
   const matchers = matchersOf(form, 'filter', backend.matcherMode)
   const [active, silenced, inhibited] = ['active', 'silenced', 'inhibited'].map((name) => flagOf(form.first(name)))
-  return ({ identity }) => {
-    if (!matchesAll(matchers, identity.labels)) return null
-    const suppression = backend.suppressionOf(identity)
+  return (alert) => {
+    if (!matchesAll(matchers, alert.identity.labels)) return null
+    const suppression = backend.suppressionOf(alert)
     const [isSilenced, isInhibited] = [suppression.silencedBy.length > 0, suppression.inhibitedBy.length > 0]
     const isLeftOut = (!active! && !isSilenced && !isInhibited) || (!silenced! && isSilenced) || (!inhibited! && isInhibited)
     return isLeftOut ? null : suppression

@@ -8,6 +8,7 @@ import { plainError, type ApiResponse } from '../edge/envelope.ts'
 import type { EdgeClock, Handler, Route, Surface } from '../edge/routes.ts'
 import { profileResponse, type ProfilesBackend } from '../edge/profiles.ts'
 import type { AssetsBackend } from '../edge/application.ts'
+import { acknowledgementRoutes } from './acknowledgement-routes.ts'
 import { alertRoutes } from './alert-routes.ts'
 import { json, problemResponse } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
@@ -82,6 +83,7 @@ export function alertmanagerSurface(
     ...withScopes(backend, (own) => [
       ...alertRoutes(own, tools.clock),
       ...silenceRoutes(own),
+      ...acknowledgementRoutes(own),
       ...statusRoutes(own, options.versionInfo),
       ...explainRoutes(own),
     ]),

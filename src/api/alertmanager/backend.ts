@@ -1,5 +1,5 @@
 // The functions of an Alertmanager that API v2 and the other endpoints use.
-import type { Alert, AlertIdentity } from '../../alerting/alerts/alert.ts'
+import type { Alert } from '../../alerting/alerts/alert.ts'
 import type { PostedAlert } from '../../alerting/alerts/posted-alert.ts'
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import type { Decisions } from '../../alerting/notifying/decisions.ts'
@@ -44,7 +44,7 @@ export interface AlertmanagerBackend {
   /** The time until a group's next flush. */
   untilDueMs(group: AlertGroup): number
   /** The silences and alerts that currently suppress an alert. Time intervals are not included. */
-  suppressionOf(alert: AlertIdentity): Readonly<{ silencedBy: readonly string[]; inhibitedBy: readonly string[] }>
+  suppressionOf(alert: Alert): Readonly<{ silencedBy: readonly string[]; inhibitedBy: readonly string[] }>
   /** Accepts all valid alerts, and returns the problems with the others. */
   post(alerts: readonly PostedAlert[]): Promise<readonly string[]>
   /** Rejects with the problems of the configuration; then the previous one remains in use. */

@@ -1,5 +1,6 @@
 // The endpoints of an embedded Alertmanager that its server also offers (src/api/prometheus/alertmanager-routes.ts).
 import type { EdgeClock, Handler, Route } from '../edge/routes.ts'
+import { acknowledgementRoutes } from './acknowledgement-routes.ts'
 import { alertRoutes } from './alert-routes.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { configRoutes, type SavedRoutesBackend } from './config-routes.ts'
@@ -20,6 +21,7 @@ export function hostHandlers(
     ...withScopes(backend, (own) => [
       ...alertRoutes(own, clock),
       ...silenceRoutes(own),
+      ...acknowledgementRoutes(own),
       ...statusRoutes(own, versionInfo),
       ...explainRoutes(own),
     ]),

@@ -6,7 +6,7 @@ import { labelsToObject, quote } from '../../model/labels.ts'
 import type { Matcher, MatchKind } from '../../model/matcher.ts'
 import { momentOf } from '../../model/moment.ts'
 import type { Form } from '../edge/form.ts'
-import type { Route } from '../edge/routes.ts'
+import type { ApiRequest, Route } from '../edge/routes.ts'
 import { apiTime, empty, flagOf, json, missingValue, wrongType } from './responses.ts'
 import type { AlertmanagerBackend } from './backend.ts'
 import { matchersOf } from './filters.ts'
@@ -39,8 +39,7 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
         const draft = readSilence(await readJson(request, 'silence'), backend)
         audited['matchers'] = printMatchers(draft.matcherSets[0]!)
         if (draft.id !== '') audited['replaces'] = draft.id
-        // A client can write any name into the request, so the authenticated name replaces it.
-        const silenceID = await silences.set({ ...draft, createdBy: caller === null ? draft.createdBy : caller.name || 'anonymous' })
+        const silenceID = await silences.set({ ...draft, createdBy: authorOf(caller, draft.createdBy) })
         audited['silence'] = silenceID
         return json({ silenceID })
       },
@@ -70,6 +69,11 @@ export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
       },
     },
   ]
+}
+
+/** A client can write any name into the request, so the authenticated name replaces it. */
+export function authorOf(caller: ApiRequest['caller'], given: string): string {
+  return caller === null ? given : caller.name || 'anonymous'
 }
 
 function readSilence(body: unknown, { nowMs, matcherMode }: AlertmanagerBackend): SilenceDraft {

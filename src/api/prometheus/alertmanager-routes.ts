@@ -2,6 +2,7 @@
 //
 // Mimir's /api/v1/alerts is a tenant's Alertmanager configuration, but Prometheus' is the list of alerts. So clients of Mimir get the base
 // URL /mimir, and also the root if a route prefix has moved Prometheus' API away from there.
+import { acknowledgementPath } from '../../../protocols/http/acknowledgements.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { plainError } from '../edge/envelope.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
@@ -58,6 +59,7 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
   return [
     ...apiAt('/alertmanager').map((route) => ({ ...route, alsoAtRoot: !options.routePrefix.startsWith('/alertmanager') })),
     forward('/alertmanager', 'POST', '/api/promhive/groups/flush', 'admin'),
+    ...['POST', 'DELETE'].map((method) => forward('/alertmanager', method, `/${acknowledgementPath(':fingerprint')}`, 'silence')),
     forward('/alertmanager', 'GET', '/api/promhive/config', 'configure'),
     ...apiAt('/mimir/alertmanager'),
     ...['GET', 'POST', 'DELETE'].map((method) => ({ ...forward('/mimir', method, configPath, 'configure'), alsoAtRoot: configPath })),

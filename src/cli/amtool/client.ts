@@ -25,6 +25,7 @@ export type Silence = SilenceToPost & Readonly<{ id: string; updatedAt: string; 
 export type ListedAlert = Readonly<{
   labels: Readonly<Record<string, string>>
   annotations: Readonly<Record<string, string>>
+  fingerprint: string
   startsAt: string
   endsAt: string
   generatorURL?: string

@@ -1,4 +1,4 @@
-// `promhive amtool`: commands, flags and exit codes of amtool, and two further commands: `explain` and `receiver test`.
+// `promhive amtool`: commands, flags and exit codes of amtool, and further commands: `acknowledge`, `explain` and `receiver test`.
 import { homedir, userInfo } from 'node:os'
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
@@ -8,6 +8,7 @@ import { nodeHttp } from '../../ports/node/http/http.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { toolIo, toolPorts } from '../tool/tool-io.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
+import { acknowledge, type AcknowledgeFlags } from './acknowledge.ts'
 import { addAlert, queryAlerts } from './alerts.ts'
 import type { AlertQuery, AlertToAdd } from './alerts.ts'
 import { checkConfigs } from './check-config.ts'
@@ -225,6 +226,12 @@ function templateCommands(template: Command, verb: Verb): void {
 } // prettier-ignore
 
 function ownCommands(program: Command, verb: Verb, group: Group): void {
+  verb(program, 'acknowledge [matchers...]', `Stops the repeats of firing alerts until they are resolved. ${wordsHelp}`, (session, words, flags: AcknowledgeFlags) =>
+    acknowledge(words, flags, program.opts<GlobalFlags>().output === 'json', session))
+    .option('-a, --author <name>', 'who is working on the alerts', userName())
+    .option('-c, --comment <text>', 'a note for the others', '')
+    .option('-d, --duration <duration>', 'when repeats resume at the latest; default: a day', '')
+    .option('--withdraw', 'end the acknowledgements instead', false)
   verb(program, 'explain [matchers...]', `Explains why notifications about an alert were or were not sent. ${wordsHelp}`, (session, words, flags: Record<string, unknown>) =>
     explain(words, flags['group'] as string, program.opts<GlobalFlags>().output === 'json', session)) // prettier-ignore
     .option('--group <key>', 'key of a group, from notifications or logs', '')

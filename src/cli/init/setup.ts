@@ -41,6 +41,7 @@ export function serveFlags({ isService, address, alertmanagerAddress, externalUr
     [`--config.file=${at('prometheus.yml')}`, '--config.auto-reload', `--alertmanager.config.file=${at('alertmanager.yml')}`],
     [`--web.listen-address=${address}`, `--web.external-url=${externalUrl}`, ...(setsSilences ? ['--web.enable-silences'] : [])],
     [`--alertmanager.web.listen-address=${alertmanagerAddress}`, `--alertmanager.web.external-url=${alertmanagerUrl}`],
+    ['--alertmanager.silences.send-resolved'],
     ...(password === null ? [] : [[`--web.config.file=${at('web.yml')}`, `--alertmanager.web.config.file=${at('web.yml')}`]]),
     ...(isService && password !== null ? [['--web.enable-admin-api', '--web.enable-config-api', '--web.enable-dashboard-editing']] : []),
   ]

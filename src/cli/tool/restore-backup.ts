@@ -5,8 +5,10 @@ import { dirname, resolve } from 'node:path'
 import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, encodeNotification } from '../../../protocols/alertmanager/notification.ts'
+import { decodeSilence, encodeSilence } from '../../../protocols/alertmanager/silence.ts'
 import { msToNs } from '../../../protocols/alertmanager/timestamp.ts'
 import { stateFolders } from '../../../protocols/http/backup-responses.ts'
+import { acknowledgementOf } from '../../alerting/muting/acknowledgements.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
@@ -42,7 +44,10 @@ export async function restoreBackup(
     for (const path of paths) await copyFile(disk, path, directory + path.slice(source.length), (bytes) => progress((done += bytes), total))
     for (const name of blocks) checkBlock(disk, `${directory}/${name}`)
     const takenMs = largest(blocks.map((name) => readMeta(disk, `${directory}/${name}`).maxTime))
-    if (blocks.length > 0 && deps.nowMs - takenMs > recentMs) makeRepeatsDue(disk, `${directory}/alertmanager/nflog`)
+    if (blocks.length > 0 && deps.nowMs - takenMs > recentMs) {
+      makeRepeatsDue(disk, `${directory}/alertmanager/nflog`)
+      endAcknowledgements(disk, `${directory}/alertmanager/silences`, deps.nowMs)
+    }
   })
   return blocks.length
 }
@@ -59,6 +64,20 @@ function makeRepeatsDue(disk: Disk, path: string): void {
     entries.push(encodeNotification({ ...entry, sentAtNs: entry.sentAtNs - msToNs(yearMs) }))
   })
   replaceFile(disk, path, Buffer.concat(entries))
+}
+
+/** Restored alerts keep their start, so an acknowledgement would otherwise mute an outage that has begun since the backup. */
+function endAcknowledgements(disk: Disk, path: string, nowMs: number): void {
+  if (!disk.exists(path)) return
+  const nowNs = msToNs(nowMs)
+  const versions: Uint8Array[] = []
+  splitDelimited(disk.read(path), ({ whole, message }) => {
+    const mesh = decodeSilence(message)
+    const mustEnd = mesh.endsAtNs > nowNs && acknowledgementOf(mesh.silence) !== null
+    // The file may also have a later version, which must stay the newest
+    versions.push(mustEnd ? encodeSilence({ ...mesh, endsAtNs: nowNs, updatedAtNs: mesh.updatedAtNs + 1n }) : whole)
+  })
+  replaceFile(disk, path, Buffer.concat(versions))
 }
 
 /** Gives restored files to the owner of their directory, because a service cannot use what `sudo` has written as root. */

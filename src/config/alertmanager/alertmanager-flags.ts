@@ -16,6 +16,7 @@ export const alertmanagerFlagTable = flagTable({
     'How often to remove expired data from memory and files. Changes are written immediately.',
   ),
   ...alertmanagerLimitFlags,
+  'silences.send-resolved': bool('Send the resolution of a silenced alert to the receivers that were notified of it.'),
   'log.silences': bool('Log every change of a silence.'),
   'alerts.gc-interval': goDuration('30m', 'How often to remove resolved alerts from memory.'),
   'dispatch.maintenance-interval': goDuration('30s', 'Accepted, but has no effect: groups without alerts are removed immediately.'),

@@ -26,6 +26,7 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
   'alertmanager.data.retention': goDuration('120h', 'How long to keep expired silences and notifications.'),
   'alertmanager.silences.max-silences': limits['silences.max-silences'],
   'alertmanager.silences.max-silence-size-bytes': limits['silences.max-silence-size-bytes'],
+  'alertmanager.silences.send-resolved': bool('Send the resolution of a silenced alert to the receivers that were notified of it.'),
   'alertmanager.alerts.per-alertname-limit': limits['alerts.per-alertname-limit'],
   'alertmanager.alerts.max-memory': limits['alerts.max-memory'],
   'alertmanager.cluster.listen-address': text('', 'Address for messages of other Alertmanagers, TCP and UDP. Empty: no cluster.'),

@@ -41,8 +41,10 @@ export function embeddedAlertmanager(
     const { name } = flag
     if (name === 'alertmanager.allowed-destination' || name === 'web.enable-silences') return []
     const value = name === 'alertmanager.storage.path' && flags[name] === '' ? `${dataDirectory}/alertmanager` : flags[name]
+    const ownName = name.slice('alertmanager.'.length)
+    if (typeof value === 'boolean') return value ? [`--${ownName}`] : []
     const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
-    return texts.map((text) => `--${name.slice('alertmanager.'.length)}=${text}`)
+    return texts.map((text) => `--${ownName}=${text}`)
   })
   const parsed = parseAlertmanagerFlags(own, { name: 'alertmanager', version: '' })
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)

@@ -48,6 +48,7 @@ export function alertmanagerSettings(
       sweepIntervalMs: flags['alerts.gc-interval'],
       alertsPerNameMax: flags['alerts.per-alertname-limit'],
       alertsBytesMax: flags['alerts.max-memory'] || Math.min(alertsBytesMax, memoryBytes),
+      sendsSilencedResolved: flags['silences.send-resolved'],
       mutedInLog: features.has('muted-alerts-in-nflog'),
       groupKeysInMetrics: features.has('group-key-in-metrics'),
       alertNamesInMetrics: features.has('alert-names-in-metrics'),

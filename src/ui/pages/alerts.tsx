@@ -6,7 +6,7 @@ import type { HistoryResponse } from '../../../protocols/http/decision-responses
 import { alertsOf, deliveries, lostMessages, type SentGroup } from '../alerts/alerts-of-alertmanager.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { isReliable, useApi } from '../server/load.ts'
-import { DeadReceivers, type Known, type NamedSilence } from '../parts/decisions.tsx'
+import { acknowledgementOfAlert, DeadReceivers, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { Chips, Choice, Filter, matches, State } from '../parts/elements.tsx'
 import { AlertLines } from './parts/alert-lines.tsx'
 import { receiversOf, rowsOf, statesOf } from './parts/alert-rows.ts'
@@ -21,9 +21,15 @@ export default function AlertsPage() {
   const loaded = useApi<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
   const { answer } = loaded
   const isShown = showsAlertmanager(useFlags())
-  const groupsAnswer = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000).answer
+  const loadedGroups = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000)
+  const groupsAnswer = loadedGroups.answer
   const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
-  const silences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000).answer?.data ?? []
+  const loadedSilences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000)
+  const silences = loadedSilences.answer?.data ?? []
+  const reload = (): void => {
+    loadedSilences.again()
+    loadedGroups.again()
+  }
   const [state, chooseState] = useChoices('state')
   const [search, setSearch] = useParameter('search')
   const [by, setBy] = useParameter('by', byName)
@@ -33,7 +39,10 @@ export default function AlertsPage() {
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
   const failing = rules.filter(({ health }) => health === 'err').length
   const beganAt = useBegins('')
-  const all = useMemo(() => rowsOf(rules, sent, beganAt), [answer, sent, beganAt])
+  const all = useMemo(
+    () => rowsOf(rules, sent, beganAt, (alert) => acknowledgementOfAlert(alert, silences) !== null),
+    [answer, sent, beganAt, loadedSilences.answer],
+  )
   const found = search === '' ? all : all.filter(({ alert }) => matches(search, JSON.stringify([alert.labels, alert.annotations])))
   const count = (of: string): number => found.filter((row) => statesOf(row).includes(of)).length
   const shown = found.filter((row) => state.length === 0 || statesOf(row).some((one) => state.includes(one)))
@@ -50,7 +59,7 @@ export default function AlertsPage() {
           chips={[
             { value: 'firing', name: 'Firing', count: count('firing') },
             { value: 'pending', name: 'Pending', count: count('pending') },
-            ...(['silenced', 'inhibited', 'muted'] as const)
+            ...(['acknowledged', 'silenced', 'inhibited', 'muted'] as const)
               .map((value) => ({ value, name: value[0]!.toUpperCase() + value.slice(1), count: count(value) }))
               .filter((chip) => chip.count > 0 || state.includes(chip.value)),
           ]}
@@ -101,7 +110,7 @@ export default function AlertsPage() {
               {value} <span class="quiet">{some.length}</span>
             </h2>
           )}
-          <AlertLines rows={some} lost={lost} known={known} isGrouped={by !== ''} />
+          <AlertLines rows={some} lost={lost} known={known} reload={reload} isGrouped={by !== ''} />
         </section>
       ))}
     </>

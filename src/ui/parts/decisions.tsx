@@ -1,4 +1,5 @@
 // Describes the decisions of an Alertmanager in sentences: who was notified, who was not, and why.
+import { parseAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { deadReceivers, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { agoText, clockText, countText, seriesText } from '../text.ts'
@@ -8,6 +9,19 @@ export type NamedSilence = Readonly<{ id: string; comment: string; createdBy: st
 
 /** Silences and alerts whose names replace ids in the reasons. Both lists may be empty. */
 export type Known = Readonly<{ silences: readonly NamedSilence[]; alerts: readonly SentAlert[] }>
+
+export type ShownAcknowledgement = Readonly<{ name: string; note: string; endsAt: string }>
+
+/** Null if the alert is not acknowledged. */
+export function acknowledgementOfAlert({ status, fingerprint }: SentAlert, silences: readonly NamedSilence[]): ShownAcknowledgement | null {
+  for (const id of status.silencedBy) {
+    const silence = silences.find((one) => one.id === id)
+    if (silence === undefined) continue
+    const comment = parseAcknowledgementComment(silence.comment)
+    if (comment?.fingerprint === fingerprint) return { name: silence.createdBy, note: comment.note, endsAt: silence.endsAt }
+  }
+  return null
+}
 
 const states: Readonly<Record<string, 'good' | 'bad' | 'waiting' | 'off'>> = { sent: 'good', failed: 'bad', waiting: 'waiting' }
 const words: Readonly<Record<string, string>> = {
@@ -106,6 +120,11 @@ export function DeadReceivers({ history }: { history: HistoryResponse | undefine
 /** The reason why an alert is not notified now; '' if it is. */
 export function quietText(alert: SentAlert, known: Known): string {
   const { silencedBy, inhibitedBy, mutedBy } = alert.status
+  const acknowledgement = acknowledgementOfAlert(alert, known.silences)
+  if (acknowledgement !== null) {
+    const { name, note, endsAt } = acknowledgement
+    return `acknowledged until ${clockText(endsAt)} by ${name}${note === '' ? '' : `: ${note}`}`
+  }
   if (silencedBy.length > 0) {
     const silence = known.silences.find(({ id }) => id === silencedBy[0])
     return silence === undefined ? 'silenced' : `silenced until ${clockText(silence.endsAt)} by ${silence.createdBy}: ${silence.comment}`

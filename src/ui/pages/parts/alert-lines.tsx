@@ -2,6 +2,7 @@
 import { useMemo, useState } from 'preact/hooks'
 import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
 import { smallest } from '../../graphs/extremes.ts'
+import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
 import { quietText, Unreached, type Known } from '../../parts/decisions.tsx'
 import { Button, Labels, Long, State, WebLink } from '../../parts/elements.tsx'
 import { levelOf } from '../../alerts/severity.ts'
@@ -11,7 +12,7 @@ import { useUnit } from '../../graphs/use-unit.ts'
 import { valueText } from '../../graphs/values.ts'
 import { linesOf, receiversOf, spreadOf, type Row } from './alert-rows.ts'
 
-type Shared = Readonly<{ lost: ReadonlyMap<string, DecisionResponse>; known: Known }>
+type Shared = Readonly<{ lost: ReadonlyMap<string, DecisionResponse>; known: Known; reload: () => void }>
 
 export function AlertLines({ rows, isGrouped, ...shared }: Shared & Readonly<{ rows: readonly Row[]; isGrouped: boolean }>) {
   const lines = useMemo(() => linesOf(rows, isGrouped), [rows, isGrouped])
@@ -38,7 +39,7 @@ function StateOf({ row: { alert, fate } }: { row: Row }) {
   return <State of={alert.state === 'pending' ? 'waiting' : levelOf(alert.labels)}>{alert.state}</State>
 }
 
-function ManyAlerts({ rows, lost, known }: Shared & Readonly<{ rows: readonly Row[] }>) {
+function ManyAlerts({ rows, lost, known, reload }: Shared & Readonly<{ rows: readonly Row[] }>) {
   const [isOpen, setOpen] = useState(false)
   const linesMax = shownMax()
   const first = rows[0]!
@@ -73,7 +74,14 @@ function ManyAlerts({ rows, lost, known }: Shared & Readonly<{ rows: readonly Ro
         rows
           .slice(0, linesMax)
           .map((row) => (
-            <OneAlert key={JSON.stringify(row.alert.labels)} row={row} lost={lost} known={known} without={Object.keys(common)} />
+            <OneAlert
+              key={JSON.stringify(row.alert.labels)}
+              row={row}
+              lost={lost}
+              known={known}
+              reload={reload}
+              without={Object.keys(common)}
+            />
           ))}
       {isOpen && rows.length > linesMax && <li class="hint">{countText(rows.length - linesMax)} more: filter to see them.</li>}
     </>
@@ -82,7 +90,7 @@ function ManyAlerts({ rows, lost, known }: Shared & Readonly<{ rows: readonly Ro
 
 type AlertProps = Shared & Readonly<{ row: Row; without?: readonly string[] }>
 
-function OneAlert({ row, lost, known, without = [] }: AlertProps) {
+function OneAlert({ row, lost, known, reload, without = [] }: AlertProps) {
   const { alert, expr, sent, fate, sinceMs } = row
   const { labels, annotations, value } = alert
   const unit = useUnit([expr])
@@ -110,6 +118,7 @@ function OneAlert({ row, lost, known, without = [] }: AlertProps) {
         {sent !== undefined &&
           (fate === 'active' ? <span>→ {receiversOf(sent)}</span> : <span class="quiet">{quietText(sent, known)}</span>)}
         {fate === 'active' && unreached !== undefined && <Unreached decision={unreached} />}
+        {sent !== undefined && <AcknowledgeButton alert={sent} isAcknowledged={fate === 'acknowledged'} changed={reload} />}
         <WebLink to={annotations['runbook_url']}>Runbook</WebLink>
       </div>
       <div class="figures">

@@ -8,7 +8,8 @@ import { smallest } from '../../graphs/extremes.ts'
 import { showsAlertmanager, useFlags } from '../../server/flags.ts'
 import { useApi } from '../../server/load.ts'
 import { equalMatchers, matcherText } from '../../alerts/matchers.ts'
-import { DecisionList, quietText, type Known, type NamedSilence } from '../../parts/decisions.tsx'
+import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
+import { acknowledgementOfAlert, DecisionList, quietText, type Known, type NamedSilence } from '../../parts/decisions.tsx'
 import { Button, State } from '../../parts/elements.tsx'
 import { durationText, type LabelSet } from '../../text.ts'
 import { useAlertmanagers } from '../../server/where-alertmanagers-are.ts'
@@ -18,9 +19,15 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
   const flags = useFlags()
   const isShown = showsAlertmanager(flags)
   const decided = useApi<DecisionsResponse>(isShown ? 'alertmanager/api/promhive/decisions' : '', { filter }, 10_000)
-  const groupsAnswer = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000).answer
+  const loadedGroups = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000)
+  const groupsAnswer = loadedGroups.answer
   const sent = alertsOf(groupsAnswer?.data ?? [])
-  const silences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000).answer?.data ?? []
+  const loadedSilences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000)
+  const silences = loadedSilences.answer?.data ?? []
+  const reload = (): void => {
+    loadedSilences.again()
+    loadedGroups.again()
+  }
   const alertmanagers = useAlertmanagers()
   const known: Known = { silences, alerts: sent }
   const own = finderOf(sent)(labels)
@@ -55,16 +62,19 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
   return (
     <>
       {own !== undefined && (
-        <p>
-          {quiet === '' ? (
-            <>
-              Goes to <b class="name">{[...new Set(own.receivers.map((one) => one.name))].join(', ')}</b>.
-            </>
-          ) : (
-            <State of="off">{quiet}</State>
-          )}
-          {next.length > 0 && <span class="quiet"> Next look {nextText(smallest(next))}.</span>}
-        </p>
+        <div class="bar">
+          <span>
+            {quiet === '' ? (
+              <>
+                Goes to <b class="name">{[...new Set(own.receivers.map((one) => one.name))].join(', ')}</b>.
+              </>
+            ) : (
+              <State of="off">{quiet}</State>
+            )}
+            {next.length > 0 && <span class="quiet"> Next look {nextText(smallest(next))}.</span>}
+          </span>
+          <AcknowledgeButton alert={own} isAcknowledged={acknowledgementOfAlert(own, silences) !== null} changed={reload} />
+        </div>
       )}
       {own === undefined && isFiring && groupsAnswer !== null && <p>The Alertmanager has not heard of it yet.</p>}
       {decisions.length === 0 && decided.state === 'current' && !isFiring && <p class="quiet">Nobody: nothing was decided about it.</p>}

@@ -4,12 +4,12 @@ import { fateOf, finderOf, type Fate, type SentAlert } from '../../alerts/alerts
 import { rankOf } from '../../alerts/severity.ts'
 import { commonLabels, valueCounts, type LabelSet } from '../../text.ts'
 
-/** `fate` is `silenced`, `inhibited` or `muted` if notifications are suppressed. */
+/** `fate` is `acknowledged`, `silenced`, `inhibited` or `muted` if notifications are suppressed. */
 export type Row = Readonly<{
   alert: AlertData
   /** Its rule's expression. */ expr: string
   sent: SentAlert | undefined
-  fate: Fate
+  fate: Fate | 'acknowledged'
   sinceMs: number
 }>
 
@@ -18,13 +18,14 @@ export function rowsOf(
   rules: RulesData['groups'][number]['rules'],
   sent: readonly SentAlert[],
   beganAt: (labels: LabelSet, activeAt: string) => number,
+  isAcknowledged: (alert: SentAlert) => boolean = () => false,
 ): readonly Row[] {
   const find = finderOf(sent)
   return rules
     .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []).map((alert) => ({ alert, expr: rule.query })) : []))
     .map(({ alert, expr }) => {
       const own = find(alert.labels)
-      const fate = own === undefined ? 'active' : fateOf(own)
+      const fate: Row['fate'] = own === undefined ? 'active' : isAcknowledged(own) ? 'acknowledged' : fateOf(own)
       const rank = rankOf(alert.labels)
       const place = (fate === 'active' ? 0 : 40) + (rank === 5 ? 20 : 0) + (alert.state === 'firing' ? 0 : 10) + rank
       return { alert, expr, sent: own, fate, place, sinceMs: beganAt(alert.labels, alert.activeAt) }

@@ -1,9 +1,26 @@
-// The comment that marks a silence as an acknowledgement:
+// Acknowledgements in the API: their request and response, and the comment that marks a silence as one:
 //
 //   Acknowledged: new disks are ordered (alert 5ef77f1f8a3ecaa4, firing since 2026-01-02T03:04:05.000Z)
 //
 // The marker is in the comment because every version of Alertmanager and karma shows and keeps that, unlike annotations. It does not begin
 // with karma's `ACK!`, because kthxbye would then extend the silence past its time limit.
+
+/** POST acknowledges the alert, and DELETE withdraws that. Relative to the Alertmanager's URL. */
+export const acknowledgementPath = (fingerprint: string): string => `api/promhive/alerts/${fingerprint}/acknowledgement`
+
+export type AcknowledgementRequest = Readonly<{
+  /** With an access file, the caller's name replaces it. */
+  name: string
+  note?: string
+  /** The time limit, such as `4h`. Default: a day. */
+  duration?: string
+  /** The `startsAt` of the alert that the user has seen. If given, a later incident is not acknowledged. */
+  alertStartsAt?: string
+}>
+
+export type AcknowledgementResponse = Readonly<{ silenceID: string; name: string; note: string; endsAt: string }>
+
+export const acknowledgementLimits = { nameLengthMax: 200, noteLengthMax: 2_000 } as const
 
 export type AcknowledgementComment = Readonly<{
   /** May be empty. */

@@ -1,0 +1,84 @@
+// /api/promhive/alerts/{fingerprint}/acknowledgement, an extension of Promhive. POST acknowledges a firing alert; DELETE withdraws that.
+import { acknowledgementLimits, acknowledgementPath, type AcknowledgementResponse } from '../../../protocols/http/acknowledgements.ts'
+import { latestStartMs, type Alert } from '../../alerting/alerts/alert.ts'
+import { acknowledgementDraft, acknowledgementOf, type Acknowledgement } from '../../alerting/muting/acknowledgements.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { parseDuration } from '../../model/duration.ts'
+import { printLabels } from '../../model/labels.ts'
+import { momentOf } from '../../model/moment.ts'
+import type { ApiRequest, Route } from '../edge/routes.ts'
+import type { AlertmanagerBackend } from './backend.ts'
+import { JsonObject, readJson } from './json-body.ts'
+import { apiTime, empty, json } from './responses.ts'
+import { authorOf } from './silence-routes.ts'
+
+export function acknowledgementRoutes(backend: AlertmanagerBackend): Route[] {
+  const route = {
+    path: `/${acknowledgementPath(':fingerprint')}`,
+    label: `/${acknowledgementPath('{fingerprint}')}`,
+    right: 'silence',
+    forTenants: true,
+    api: true,
+  } as const
+  return [
+    { ...route, methods: ['POST'], ownBody: true, handler: async (request) => json(await acknowledge(backend, request)) },
+    {
+      ...route,
+      methods: ['DELETE'],
+      handler: async (request) => {
+        const found = acknowledgementsOf(backend, firingAlert(backend, request))
+        await Promise.all(found.map(({ silenceId }) => backend.silences.expire(silenceId)))
+        return empty()
+      },
+    },
+  ]
+}
+
+/** An alert that is already acknowledged stays as it is, and the response names who was first. */
+async function acknowledge(backend: AlertmanagerBackend, request: ApiRequest): Promise<AcknowledgementResponse> {
+  const { name, note, durationMs, alertStartsAt } = readRequest(await readJson(request, 'acknowledgement'), request)
+  const alert = firingAlert(backend, request)
+  // An alert that was posted with only an end has that as its `startsAt`, which advances with each update
+  if (alertStartsAt !== null && Math.min(alert.startsAt.ms, latestStartMs(alert)) > alertStartsAt.ms)
+    throw new PromhiveError('NOT_FOUND', 'cannot acknowledge: that incident has ended, and the alert has fired again since')
+  const wanted = { name, note, endsAtMs: backend.nowMs() + durationMs }
+  const [known] = acknowledgementsOf(backend, alert)
+  const result = known ?? { ...wanted, silenceId: await backend.silences.set(acknowledgementDraft(alert, wanted)) }
+  request.audited['silence'] = result.silenceId
+  return { silenceID: result.silenceId, name: result.name, note: result.note, endsAt: apiTime(momentOf(result.endsAtMs)) }
+}
+
+function readRequest(body: unknown, { caller }: ApiRequest) {
+  const refuse = (why: string): never => {
+    throw new PromhiveError('BAD_REQUEST', `cannot acknowledge: ${why}`)
+  }
+  const { nameLengthMax, noteLengthMax } = acknowledgementLimits
+  const fields = new JsonObject(body, 'acknowledgement', '')
+  const [given, note] = [fields.text('name').trim(), fields.text('note').trim()]
+  if (given.length > nameLengthMax) refuse(`the name has more than ${nameLengthMax} characters`)
+  if (note.length > noteLengthMax) refuse(`the note has more than ${noteLengthMax} characters`)
+  const name = authorOf(caller, given)
+  if (name === '') refuse('a name is required')
+  const { ms: durationMs, problem } = parseDuration(fields.text('duration') || '1d')
+  if (problem !== null) refuse(problem)
+  if (durationMs <= 0) refuse('the duration must be above 0')
+  return { name, note, durationMs, alertStartsAt: fields.time('alertStartsAt') }
+}
+
+/** A tenant's backend has only its own alerts, so those of others are not found. */
+function firingAlert(backend: AlertmanagerBackend, { parameters, audited }: ApiRequest): Alert {
+  for (const alert of backend.alerts()) {
+    if (alert.identity.fingerprint !== parameters['fingerprint']) continue
+    audited['alert'] = printLabels(alert.identity.labels)
+    return alert
+  }
+  throw new PromhiveError('NOT_FOUND', 'no firing alert has this fingerprint')
+}
+
+/** There are several after simultaneous requests. */
+function acknowledgementsOf(backend: AlertmanagerBackend, alert: Alert): Acknowledgement[] {
+  return backend.suppressionOf(alert).silencedBy.flatMap((id) => {
+    const silence = backend.silences.get(id)
+    return (silence && acknowledgementOf(silence)) ?? []
+  })
+}

@@ -1,0 +1,36 @@
+// `acknowledge`: acknowledges the firing alerts that match, or withdraws that. Only Promhive's Alertmanager has acknowledgements.
+import { acknowledgementPath, type AcknowledgementRequest, type AcknowledgementResponse } from '../../../protocols/http/acknowledgements.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { labelsFromObject, printLabels } from '../../model/labels.ts'
+import { Refusal, type ListedAlert } from './client.ts'
+import { filtersOf } from './matchers.ts'
+import type { Session } from './session.ts'
+
+export type AcknowledgeFlags = Readonly<{ author: string; comment: string; duration: string; withdraw: boolean }>
+
+/** Returns false if that has failed for an alert, which does not affect the others. */
+export async function acknowledge(words: readonly string[], flags: AcknowledgeFlags, json: boolean, session: Session): Promise<boolean> {
+  const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
+  if (filters.length === 0) throw new PromhiveError('BAD_REQUEST', 'no matchers specified')
+  const { io } = session
+  const client = session.client()
+  const alerts = await client.get<ListedAlert[]>('/api/v2/alerts', filters)
+  if (alerts.length === 0) throw new PromhiveError('NOT_FOUND', 'no firing alert matches')
+  const results: object[] = []
+  for (const { fingerprint, labels, startsAt } of alerts) {
+    const path = `/${acknowledgementPath(encodeURIComponent(fingerprint))}`
+    const title = printLabels(labelsFromObject(labels))
+    const request: AcknowledgementRequest = { name: flags.author, note: flags.comment, duration: flags.duration, alertStartsAt: startsAt }
+    try {
+      const result = flags.withdraw ? await client.delete(path) : await client.post<AcknowledgementResponse>(path, request)
+      results.push({ labels, ...result })
+      if (!json)
+        io.print(`${title} ${result ? `is acknowledged by ${JSON.stringify(result.name)} until ${result.endsAt}` : 'is not acknowledged'}`)
+    } catch (thrown) {
+      if (!(thrown instanceof Refusal) || thrown.status !== 404) throw thrown
+      io.printError(`${title}: ${thrown.message}. The alert has just ended, or this Alertmanager is not one of Promhive 0.5 or later.`)
+    }
+  }
+  if (json) io.print(JSON.stringify(results))
+  return results.length === alerts.length
+}

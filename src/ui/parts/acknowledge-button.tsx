@@ -1,0 +1,50 @@
+// The button that acknowledges a firing alert, or withdraws its acknowledgement. Users who may not set silences do not see it.
+import { useState } from 'preact/hooks'
+import { acknowledgementPath } from '../../../protocols/http/acknowledgements.ts'
+import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
+import { serves } from '../navigation/address.ts'
+import { useLater } from '../navigation/later.ts'
+import { messageOf } from '../server/api.ts'
+import { may } from '../server/caller.ts'
+import { sendChange } from '../server/changes.ts'
+import { setsSilences, useFlags } from '../server/flags.ts'
+import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
+import { Button, Problem } from './elements.tsx'
+
+type Props = Readonly<{
+  /** As the Alertmanager has it, with external labels. */
+  alert: Pick<SentAlert, 'fingerprint' | 'labels' | 'startsAt'>
+  isAcknowledged: boolean
+  /** Called after a change, so that the page loads its data again. */
+  changed: () => void
+}>
+
+export function AcknowledgeButton({ alert, isAcknowledged, changed }: Props) {
+  const flags = useFlags()
+  // The dialog keeps the incident for which it was opened, even if the alert fires again meanwhile
+  const [chosen, setChosen] = useState<Props['alert'] | null>(null)
+  const [problem, setProblem] = useState('')
+  const Dialog = useLater(chosen !== null, async () => (await import('./acknowledge-dialog.tsx')).AcknowledgeDialog)
+  if (!(serves === 'alertmanager' ? may('silence') : setsSilences(flags))) return null
+  const withdraw = (): void => {
+    setProblem('')
+    sendChange('DELETE', alertmanagerPath(acknowledgementPath(alert.fingerprint))).then(changed, (thrown: unknown) =>
+      setProblem(messageOf(thrown)),
+    )
+  }
+  return (
+    <>
+      {isAcknowledged ? (
+        <Button class="link" title="Ends the acknowledgement, so that repeats resume" onClick={withdraw}>
+          Withdraw
+        </Button>
+      ) : (
+        <Button class="link" onClick={() => setChosen(alert)}>
+          Acknowledge
+        </Button>
+      )}
+      <Problem text={problem} />
+      {chosen !== null && Dialog !== null && <Dialog alert={chosen} changed={changed} close={() => setChosen(null)} />}
+    </>
+  )
+}

@@ -1,0 +1,73 @@
+// The dialog that takes the name and the note of an acknowledgement.
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { acknowledgementLimits, acknowledgementPath, type AcknowledgementRequest } from '../../../protocols/http/acknowledgements.ts'
+import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
+import { remember, remembered } from '../browser/remembered.ts'
+import { messageOf } from '../server/api.ts'
+import { caller } from '../server/caller.ts'
+import { sendChange } from '../server/changes.ts'
+import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
+import { Button, Labels, Problem } from './elements.tsx'
+
+type Props = Readonly<{ alert: Pick<SentAlert, 'fingerprint' | 'labels' | 'startsAt'>; changed: () => void; close: () => void }>
+
+export function AcknowledgeDialog({ alert, changed, close }: Props) {
+  const dialog = useRef<HTMLDialogElement>(null)
+  const [name, setName] = useState(caller === null ? (remembered('author') ?? '') : caller.name || 'anonymous')
+  const [note, setNote] = useState('')
+  const [problem, setProblem] = useState('')
+  const [isSending, setSending] = useState(false)
+  useEffect(() => dialog.current?.showModal(), [])
+  const send = async (): Promise<void> => {
+    setSending(true)
+    try {
+      remember('author', name)
+      const request: AcknowledgementRequest = { name, note, alertStartsAt: alert.startsAt }
+      await sendChange('POST', alertmanagerPath(acknowledgementPath(alert.fingerprint)), request)
+      changed()
+      dialog.current?.close()
+    } catch (thrown) {
+      setProblem(messageOf(thrown))
+      setSending(false)
+    }
+  }
+  return (
+    <dialog ref={dialog} aria-label="Acknowledge" onClose={close}>
+      <form
+        class="box form"
+        onSubmit={(event) => {
+          event.preventDefault()
+          void send()
+        }}
+      >
+        <h1>Acknowledge {alert.labels['alertname']}</h1>
+        <p>
+          <Labels labels={alert.labels} without={['alertname']} />
+        </p>
+        <p class="hint">Repeats stop until the alert is resolved, for a day at most. Its resolution is still sent.</p>
+        <label>
+          Your name
+          <input
+            required
+            value={name}
+            maxLength={acknowledgementLimits.nameLengthMax}
+            readOnly={caller !== null}
+            autocomplete="username"
+            onInput={(event) => setName(event.currentTarget.value)}
+          />
+        </label>
+        <label>
+          Note (optional)
+          <input value={note} maxLength={acknowledgementLimits.noteLengthMax} onInput={(event) => setNote(event.currentTarget.value)} />
+        </label>
+        <Problem text={problem} />
+        <div class="bar">
+          <button type="submit" class="main" disabled={isSending}>
+            Acknowledge
+          </button>
+          <Button onClick={() => dialog.current?.close()}>Cancel</Button>
+        </div>
+      </form>
+    </dialog>
+  )
+}
