@@ -3,10 +3,11 @@ import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import { useMemo } from 'preact/hooks'
 import { useChoices, useParameter } from '../navigation/address.ts'
 import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
-import { alertsOf, deliveries, lostMessages, type SentGroup } from '../alerts/alerts-of-alertmanager.ts'
+import { deliveries, lostMessages } from '../alerts/alerts-of-alertmanager.ts'
+import { useKnown } from '../alerts/use-known.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { isReliable, useApi } from '../server/load.ts'
-import { acknowledgementOfAlert, DeadReceivers, type Known, type NamedSilence } from '../parts/decisions.tsx'
+import { DeadReceivers } from '../parts/decisions.tsx'
 import { Chips, Choice, Filter, matches, State } from '../parts/elements.tsx'
 import { AlertLines } from './parts/alert-lines.tsx'
 import { receiversOf, rowsOf, statesOf } from './parts/alert-rows.ts'
@@ -21,28 +22,16 @@ export default function AlertsPage() {
   const loaded = useApi<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
   const { answer } = loaded
   const isShown = showsAlertmanager(useFlags())
-  const loadedGroups = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000)
-  const groupsAnswer = loadedGroups.answer
+  const { known, isAcknowledged, reload } = useKnown()
   const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
-  const loadedSilences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000)
-  const silences = loadedSilences.answer?.data ?? []
-  const reload = (): void => {
-    loadedSilences.again()
-    loadedGroups.again()
-  }
   const [state, chooseState] = useChoices('state')
   const [search, setSearch] = useParameter('search')
   const [by, setBy] = useParameter('by', byName)
-  const sent = useMemo(() => alertsOf(groupsAnswer?.data ?? []), [groupsAnswer])
   const lost = useMemo(() => lostMessages(history?.data), [history])
-  const known: Known = { silences, alerts: sent }
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
   const failing = rules.filter(({ health }) => health === 'err').length
   const beganAt = useBegins('')
-  const all = useMemo(
-    () => rowsOf(rules, sent, beganAt, (alert) => acknowledgementOfAlert(alert, silences) !== null),
-    [answer, sent, beganAt, loadedSilences.answer],
-  )
+  const all = useMemo(() => rowsOf(rules, known.alerts, beganAt, isAcknowledged), [answer, known, beganAt])
   const found = search === '' ? all : all.filter(({ alert }) => matches(search, JSON.stringify([alert.labels, alert.annotations])))
   const count = (of: string): number => found.filter((row) => statesOf(row).includes(of)).length
   const shown = found.filter((row) => state.length === 0 || statesOf(row).some((one) => state.includes(one)))

@@ -21,7 +21,16 @@ import { takesOrders, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
 import { equalMatchers, matchersText, matcherText, readMatchers } from '../alerts/matchers.ts'
-import { DeadReceivers, DecisionList, quietText, Unreached, type Known, type NamedSilence } from '../parts/decisions.tsx'
+import { AcknowledgeButton } from '../parts/acknowledge-button.tsx'
+import {
+  acknowledgementOfAlert,
+  DeadReceivers,
+  DecisionList,
+  quietText,
+  Unreached,
+  type Known,
+  type NamedSilence,
+} from '../parts/decisions.tsx'
 import { Button, Filter, Labels, matches, State, WebLink } from '../parts/elements.tsx'
 import { OrderButton } from '../parts/order-button.tsx'
 import { rankOf } from '../alerts/severity.ts'
@@ -39,7 +48,8 @@ const views = [
 
 export default function NotificationsPage() {
   const [view, setView] = useParameter('view', 'now')
-  const silences = useApi<readonly NamedSilence[]>(alertmanagerPath('api/v2/silences'), {}, 30_000).answer?.data ?? []
+  const loaded = useApi<readonly NamedSilence[]>(alertmanagerPath('api/v2/silences'), {}, 30_000)
+  const silences = loaded.answer?.data ?? []
   // the groups contain the alerts too
   const alerts = useApi<readonly SentAlert[]>(view === 'history' ? alertmanagerPath('api/v2/alerts') : '', {}, 10_000).answer?.data ?? []
   const known: Known = { silences, alerts }
@@ -53,10 +63,16 @@ export default function NotificationsPage() {
     </span>
   )
   if (view === 'route') return <WhereTo>{tabs}</WhereTo>
-  return view === 'history' ? <History known={known}>{tabs}</History> : <Groups silences={silences} tabs={tabs} />
+  return view === 'history' ? (
+    <History known={known}>{tabs}</History>
+  ) : (
+    <Groups silences={silences} reloadSilences={loaded.again} tabs={tabs} />
+  )
 }
 
-function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: ComponentChildren }) {
+type GroupsProps = Readonly<{ silences: readonly NamedSilence[]; reloadSilences: () => void; tabs: ComponentChildren }>
+
+function Groups({ silences, reloadSilences, tabs }: GroupsProps) {
   const [filter, setFilter] = useParameter('filter')
   const [receiver, setReceiver] = useParameter('receiver')
   const { parameters } = useAddress()
@@ -142,6 +158,7 @@ function Groups({ silences, tabs }: { silences: readonly NamedSilence[]; tabs: C
           flush={flushOf(group)}
           lost={lost}
           known={known}
+          reload={() => [reloadSilences, again].forEach((load) => load())}
           isOpenFirst={shown.length <= 20}
           onFlushed={takes ? again : null}
         />
@@ -164,13 +181,14 @@ type GroupProps = Readonly<{
   flush: NextFlush | undefined
   lost: ReadonlyMap<string, DecisionResponse>
   known: Known
+  reload: () => void
   isOpenFirst: boolean
   /** Called after a flush that the user requested; null if the user may not request one. */
   onFlushed: (() => void) | null
 }>
 
 /** The content is only rendered when the group is open, because it may have thousands of alerts. */
-function Group({ group, alerts: some, flush, lost, known, isOpenFirst, onFlushed }: GroupProps) {
+function Group({ group, alerts: some, flush, lost, known, reload, isOpenFirst, onFlushed }: GroupProps) {
   const [isOpen, setOpen] = useState(isOpenFirst)
   const unreached = lost.get(some.find(({ fingerprint }) => lost.has(fingerprint))?.fingerprint ?? '')
   return (
@@ -187,7 +205,7 @@ function Group({ group, alerts: some, flush, lost, known, isOpenFirst, onFlushed
           <Unreached decision={unreached} />
         </p>
       )}
-      {isOpen && <AlertsOfGroup group={group} alerts={some} known={known} />}
+      {isOpen && <AlertsOfGroup group={group} alerts={some} known={known} reload={reload} />}
       {isOpen && flush !== undefined && onFlushed !== null && (
         <OrderButton
           name="Look now"
@@ -201,7 +219,7 @@ function Group({ group, alerts: some, flush, lost, known, isOpenFirst, onFlushed
   )
 }
 
-function AlertsOfGroup({ group, alerts, known }: Readonly<{ group: SentGroup; alerts: readonly SentAlert[]; known: Known }>) {
+function AlertsOfGroup({ group, alerts, known, reload }: Pick<GroupProps, 'group' | 'alerts' | 'known' | 'reload'>) {
   const grouped = Object.keys(group.labels)
   const common = commonLabels(alerts.map(({ labels }) => labels))
   for (const name of ['alertname', ...grouped]) delete common[name]
@@ -214,7 +232,7 @@ function AlertsOfGroup({ group, alerts, known }: Readonly<{ group: SentGroup; al
       )}
       <ul class="alerts">
         {alerts.slice(0, 200).map((alert) => (
-          <OneAlert key={alert.fingerprint} alert={alert} known={known} without={[...grouped, ...Object.keys(common)]} />
+          <OneAlert key={alert.fingerprint} alert={alert} known={known} reload={reload} without={[...grouped, ...Object.keys(common)]} />
         ))}
       </ul>
       {alerts.length > 200 && <p class="hint">{alerts.length - 200} more: filter to see them.</p>}
@@ -241,7 +259,7 @@ function FateChip({ fate, isOn, count }: { fate: Fate; isOn: boolean; count: num
   )
 }
 
-function OneAlert({ alert, known, without }: { alert: SentAlert; known: Known; without: readonly string[] }) {
+function OneAlert({ alert, known, reload, without }: { alert: SentAlert; known: Known; reload: () => void; without: readonly string[] }) {
   const fate = fateOf(alert)
   const source = webLink(alert.generatorURL)
   const own = equalMatchers(alert.labels)
@@ -268,6 +286,7 @@ function OneAlert({ alert, known, without }: { alert: SentAlert; known: Known; w
         ) : (
           may('silence') && <a href={`silences?${new URLSearchParams({ new: '1', filter: matchersText(own) }).toString()}`}>Silence</a>
         )}
+        <AcknowledgeButton alert={alert} isAcknowledged={acknowledgementOfAlert(alert, known.silences) !== null} changed={reload} />
         {source !== null && (
           <a href={source} rel="noopener noreferrer">
             Source

@@ -2,13 +2,14 @@
 import { useMemo } from 'preact/hooks'
 import type { ListedDashboard } from '../../../protocols/http/dashboards.ts'
 import type { RulesData, TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
-import { alertsOf, deliveries, lostMessages, type SentGroup } from '../alerts/alerts-of-alertmanager.ts'
+import { deliveries, lostMessages } from '../alerts/alerts-of-alertmanager.ts'
+import { useKnown } from '../alerts/use-known.ts'
 import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { levelOf } from '../alerts/severity.ts'
 import { isTenant } from '../server/caller.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { isReliable, useApi, type LoadedApi, useApiState } from '../server/load.ts'
-import { DeadReceivers, type NamedSilence } from '../parts/decisions.tsx'
+import { DeadReceivers } from '../parts/decisions.tsx'
 import { Long, State } from '../parts/elements.tsx'
 import { countText } from '../text.ts'
 import { AlertLines } from './parts/alert-lines.tsx'
@@ -37,7 +38,7 @@ export default function OverviewPage() {
           hasRules={rules.answer.data.groups.some((group) => group.rules.length > 0)}
         />
       )}
-      <Section title="Alerts" of={[rules, alerts.groups]}>
+      <Section title="Alerts" of={[rules, ...alerts.sources]}>
         <Firing isCertain={isReliable(rules)} {...alerts} />
       </Section>
       <Machines firing={alerts.firing} />
@@ -56,20 +57,17 @@ export default function OverviewPage() {
 
 /** The alerts of the rules, with what the Alertmanager knows of them. */
 function useAlerts({ answer }: LoadedApi<RulesData>) {
-  const isShown = showsAlertmanager(useFlags())
-  const groups = useApiState<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000)
-  const sent = useMemo(() => alertsOf(groups.answer?.data ?? []), [groups.answer])
+  const { known, sources, isAcknowledged, reload } = useKnown(useApiState)
   const beganAt = useBegins('')
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
-  const all = useMemo(() => rowsOf(rules, sent, beganAt), [answer, sent, beganAt])
+  const all = useMemo(() => rowsOf(rules, known.alerts, beganAt, isAcknowledged), [answer, known, beganAt])
   const firing = useMemo(() => all.filter(({ alert }) => alert.state === 'firing'), [all])
-  return { rules, groups, sent, all, firing }
+  return { rules, sources, known, reload, all, firing }
 }
 
-function Firing({ isCertain, rules, sent, all, firing }: { isCertain: boolean } & ReturnType<typeof useAlerts>) {
+function Firing({ isCertain, rules, known, reload, all, firing }: { isCertain: boolean } & ReturnType<typeof useAlerts>) {
   const isShown = showsAlertmanager(useFlags())
   const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
-  const silences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000).answer?.data ?? []
   const lost = useMemo(() => lostMessages(history?.data), [history])
   const shown = useMemo(() => linesOf(firing, true).slice(0, linesMax).flat(), [firing])
   // A heartbeat such as `Watchdog` fires while everything works
@@ -78,7 +76,7 @@ function Firing({ isCertain, rules, sent, all, firing }: { isCertain: boolean } 
   return (
     <>
       <DeadReceivers history={history?.data} />
-      {shown.length > 0 && <AlertLines rows={shown} lost={lost} known={{ silences, alerts: sent }} isGrouped />}
+      {shown.length > 0 && <AlertLines rows={shown} lost={lost} known={known} reload={reload} isGrouped />}
       {(isCertain || rules.length > 0) && (
         <p class="links">
           {isCalm &&

@@ -35,22 +35,25 @@ receivers: [{name: r, webhook_configs: [{url: 'http://pager/', max_alerts: 1}]}]
   ).config!
 const copy = <T>(message: T): T => decodePeerMessage(encodePeerMessage(message)) as T
 
+const statusAndKey = ({ status, groupKey }): string => `${status} ${groupKey}`
 export const [firing, resolved] = [['firing {}:{}'], ['resolved {}:{}']]
 
-/** @param options `isEmbedded: false` starts `promhive alertmanager` without a cluster instead. */
-export async function hiveOf(count: number, { config = configOf(), isEmbedded = true } = {}) {
+/** @param options `isEmbedded: false` starts `promhive alertmanager` without a cluster instead. `print` describes a webhook's body. */
+export async function hiveOf(count: number, { config = configOf(), isEmbedded = true, flags: moreFlags = [], print = statusAndKey } = {}) {
   const [clock, random] = [simulatedClock(1_800_000_000_000, promisesOnly()), simulatedRandom(1)]
   const network = simulatedNetwork(clock, random)
   /** A page counts when its request arrives, and the response follows after `takesMs`. */
   const pager = { pages: [] as string[], accepts: (_from: string): unknown => true, refusal: 400, takesMs: (_from: string) => 0 }
   network.serve('pager', async ({ body, from }) => {
     const isAccepted = pager.accepts(from)
-    const { status, groupKey } = JSON.parse(Buffer.from(body!).toString())
-    if (isAccepted) pager.pages.push(`${status} ${groupKey}`)
+    if (isAccepted) pager.pages.push(print(JSON.parse(Buffer.from(body!).toString())))
     if (pager.takesMs(from) > 0) await clock.sleep(pager.takesMs(from))
     return { status: isAccepted ? 200 : pager.refusal }
   })
-  const { flags, features } = parseAlertmanagerFlags(['--cluster.listen-address=', '--storage.path=/data'], { name: '', version: '' })
+  const { flags, features } = parseAlertmanagerFlags(['--cluster.listen-address=', '--storage.path=/data', ...moreFlags], {
+    name: '',
+    version: '',
+  })
   const nodes = Array.from(
     { length: count },
     (_, number) => ({ number, state: 'member', address: `http://n${number}:1`, disk: simulatedDisk(random) }) as TestNode,

@@ -53,6 +53,7 @@ it.each([
 ])('a server on %s, at %s and with the password %s takes silences: %s', (address, externalUrl, password, expected) => {
   const flags = serveFlags({ address, externalUrl, password, alertmanagerAddress: '127.0.0.1:9093' }, '.').flat()
   expect(flags.includes('--web.enable-silences')).toBe(expected)
+  expect(flags).toContain('--alertmanager.silences.send-resolved')
 })
 
 it.each([

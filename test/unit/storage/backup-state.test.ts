@@ -4,16 +4,20 @@ import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, encodeNotification } from '../../../protocols/alertmanager/notification.ts'
 import { msToNs } from '../../../protocols/alertmanager/timestamp.ts'
 import { readPushedText } from '../../../protocols/exposition/families.ts'
+import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
+import { acknowledgementDraft } from '../../../src/alerting/muting/acknowledgements.ts'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { mergeState } from '../../../src/cli/tool/backup-state.ts'
 import { restoreBackup } from '../../../src/cli/tool/restore-backup.ts'
 import { directoryOf } from '../../../src/ports/disk.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { readGroups, writeGroups } from '../../../src/pushgateway/persistence.ts'
 import { PushStore } from '../../../src/pushgateway/store.ts'
 import { noVersions, versionsAfter } from '../../../src/pushgateway/versions.ts'
 import { copyState } from '../../../src/server/storage/backup-state.ts'
+import { draft, openSilences } from '../../support/alertmanager/shared-state.ts'
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 
 /** Backs up nodes with these sources, and restores them to /restored. */
@@ -57,6 +61,24 @@ it.each([
   const entries = []
   splitDelimited(disk.read('/restored/alertmanager/nflog'), ({ message }) => entries.push(decodeNotification(message)))
   expect(entries.map((entry) => [entry.firing, entry.sentAtNs < msToNs(takenMs - 120 * 3_600_000)])).toEqual([[firing, isDue]])
+})
+
+it.each([
+  [30, ['ann', 'test']],
+  [90, ['test']],
+])('after a restore %d minutes later, the silences of %j are active', async (minutes, authors) => {
+  const [disk, clock] = [simulatedDisk(seededRng(1)), simulatedClock(1.7e12)]
+  const [alert, endsAtMs] = [{ identity: new AlertIdentity(['alertname', 'Down']), latestStartMs: 0 }, 1.8e12]
+  const [original, restored] = [openSilences(clock), openSilences(clock)]
+  await original.set(acknowledgementDraft(alert, { name: 'ann', note: '', endsAtMs }))
+  await original.set(draft(clock, { endsAtMs }))
+  for (const path of ['/0/alertmanager', '/backup']) disk.makeDirectory(path)
+  disk.write('/0/alertmanager/silences', original.encode())
+  writeBlock(disk, '/backup', [{ labels: { __name__: 'up' }, samples: [[clock.nowMs(), 0]] }])
+  await clock.advance(minutes * 60_000)
+  await restore(disk, [{}], clock.nowMs())
+  for (const state of [original.encode(), disk.read('/restored/alertmanager/silences')]) restored.merge(state, false)
+  expect(restored.matching(alert.identity.labels).map(({ createdBy }) => createdBy)).toEqual(authors)
 })
 
 /** The state of a node that has received only these changes: the time, the kind of change, the job, and the name of a metric. */

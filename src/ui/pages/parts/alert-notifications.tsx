@@ -1,7 +1,8 @@
 // A summary of an alert's notifications: who was notified, who was not, and why. Single decisions open on a click.
 import { useState } from 'preact/hooks'
 import type { DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
-import { alertsOf, finderOf, type SentGroup } from '../../alerts/alerts-of-alertmanager.ts'
+import { finderOf } from '../../alerts/alerts-of-alertmanager.ts'
+import { useKnown } from '../../alerts/use-known.ts'
 import { nowMs } from '../../server/clock.ts'
 import { condensed } from '../../alerts/condensed-decisions.ts'
 import { smallest } from '../../graphs/extremes.ts'
@@ -9,7 +10,7 @@ import { showsAlertmanager, useFlags } from '../../server/flags.ts'
 import { useApi } from '../../server/load.ts'
 import { equalMatchers, matcherText } from '../../alerts/matchers.ts'
 import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
-import { acknowledgementOfAlert, DecisionList, quietText, type Known, type NamedSilence } from '../../parts/decisions.tsx'
+import { DecisionList, quietText } from '../../parts/decisions.tsx'
 import { Button, State } from '../../parts/elements.tsx'
 import { durationText, type LabelSet } from '../../text.ts'
 import { useAlertmanagers } from '../../server/where-alertmanagers-are.ts'
@@ -19,18 +20,9 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
   const flags = useFlags()
   const isShown = showsAlertmanager(flags)
   const decided = useApi<DecisionsResponse>(isShown ? 'alertmanager/api/promhive/decisions' : '', { filter }, 10_000)
-  const loadedGroups = useApi<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000)
-  const groupsAnswer = loadedGroups.answer
-  const sent = alertsOf(groupsAnswer?.data ?? [])
-  const loadedSilences = useApi<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000)
-  const silences = loadedSilences.answer?.data ?? []
-  const reload = (): void => {
-    loadedSilences.again()
-    loadedGroups.again()
-  }
+  const { known, hasAlerts, isAcknowledged, reload } = useKnown()
   const alertmanagers = useAlertmanagers()
-  const known: Known = { silences, alerts: sent }
-  const own = finderOf(sent)(labels)
+  const own = finderOf(known.alerts)(labels)
   const groups = decided.answer?.data.groups ?? []
   const decisions = groups.flatMap((group) => group.decisions).sort((a, b) => Date.parse(b.lastAt ?? b.at) - Date.parse(a.lastAt ?? a.at))
   const [isWhole, setWhole] = useState(false)
@@ -73,10 +65,10 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
             )}
             {next.length > 0 && <span class="quiet"> Next look {nextText(smallest(next))}.</span>}
           </span>
-          <AcknowledgeButton alert={own} isAcknowledged={acknowledgementOfAlert(own, silences) !== null} changed={reload} />
+          <AcknowledgeButton alert={own} isAcknowledged={isAcknowledged(own)} changed={reload} />
         </div>
       )}
-      {own === undefined && isFiring && groupsAnswer !== null && <p>The Alertmanager has not heard of it yet.</p>}
+      {own === undefined && isFiring && hasAlerts && <p>The Alertmanager has not heard of it yet.</p>}
       {decisions.length === 0 && decided.state === 'current' && !isFiring && <p class="quiet">Nobody: nothing was decided about it.</p>}
       <DecisionList decisions={isWhole ? decisions.slice(0, 100) : short} known={known} names={false} />
       {decisions.length > short.length && (

@@ -1,0 +1,27 @@
+// Loads the alerts and silences of the Alertmanager inside the server.
+import { useMemo } from 'preact/hooks'
+import { acknowledgementOfAlert, type Known, type NamedSilence } from '../parts/decisions.tsx'
+import { showsAlertmanager, useFlags } from '../server/flags.ts'
+import { useApi } from '../server/load.ts'
+import { alertsOf, type SentAlert, type SentGroup } from './alerts-of-alertmanager.ts'
+
+/** @param useLoaded `useApiState` if the caller passes `sources` to a `LoadBoundary` itself. */
+export function useKnown(useLoaded = useApi) {
+  const isShown = showsAlertmanager(useFlags())
+  const groups = useLoaded<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000)
+  const silences = useLoaded<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000)
+  const known = useMemo(
+    (): Known => ({ silences: silences.answer?.data ?? [], alerts: alertsOf(groups.answer?.data ?? []) }),
+    [groups.answer, silences.answer],
+  )
+  return {
+    known,
+    hasAlerts: groups.answer !== null,
+    sources: [groups, silences],
+    isAcknowledged: (alert: SentAlert): boolean => acknowledgementOfAlert(alert, known.silences) !== null,
+    reload: (): void => {
+      silences.again()
+      groups.again()
+    },
+  }
+}

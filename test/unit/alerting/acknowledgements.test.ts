@@ -1,0 +1,328 @@
+// Acknowledgements and resolutions of silenced alerts in whole Alertmanagers, in virtual time.
+import { describe, expect, it } from 'vitest'
+import { parseAcknowledgementComment, printAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
+import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
+import { acknowledgementDraft, acknowledgementOf, silencesOf } from '../../../src/alerting/muting/acknowledgements.ts'
+import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import { labelsFromObject } from '../../../src/model/labels.ts'
+import { equals } from '../../../src/model/matcher.ts'
+import { momentOf } from '../../../src/model/moment.ts'
+import { hiveOf } from '../../support/alertmanager/embedded-hive.ts'
+import { draft } from '../../support/alertmanager/shared-state.ts'
+
+const minuteMs = 60_000
+/** `a` is an alert of the host a, and `a+` one with a further label. */
+const labelsOf = (name) => labelsFromObject({ alertname: 'Down', host: name[0], disk: name.slice(1) })
+
+/** Each step is a minute, in which a sender repeats its alerts to the first node that runs. */
+async function open({ count = 1, flags = [], isEmbedded = true, routes = [], hook = {}, more = {} } = {}) {
+  const { config } = parseAlertmanagerConfig(
+    JSON.stringify({
+      route: { receiver: 'r', group_wait: '1s', group_interval: '1m', repeat_interval: '10m', routes },
+      receivers: ['r', 'boss'].map((name) => ({ name, webhook_configs: [{ url: 'http://pager/', ...hook }] })),
+      ...more,
+    }),
+    '',
+  )
+  const print = ({ receiver, status, alerts }) =>
+    `${receiver === 'r' ? '' : `${receiver} `}${status}: ${alerts.map((one) => `${one.status === 'resolved' ? '-' : ''}${one.labels.host}${one.labels.disk ?? ''}`).join(' ')}`
+  const hive = await hiveOf(count, { config, isEmbedded, flags, print })
+  const { clock, nodes } = hive
+  const down = new Set()
+  const at = () => nodes.find((node) => !down.has(node)).alertmanager
+  const starts = new Map()
+  const post = (name, startMs, endMs) =>
+    at().post([
+      {
+        labels: labelsOf(name),
+        annotations: [],
+        startsAt: startMs && momentOf(startMs),
+        endsAt: endMs && momentOf(endMs),
+        generatorUrl: '',
+      },
+    ])
+  const repeat = () => starts.forEach((startMs, name) => post(name, startMs, clock.nowMs() + 4 * minuteMs))
+  const world = {
+    ...hive,
+    starts,
+    post,
+    repeat,
+    fire(...names) {
+      for (const name of names) starts.set(name, clock.nowMs())
+      repeat()
+    },
+    resolve(name) {
+      post(name, starts.get(name), clock.nowMs())
+      starts.delete(name)
+    },
+    pages: (minutes) => hive.pagesWhile(minutes, repeat),
+    acknowledge(name, minutes = 1_440, alertmanager = at()) {
+      const alert = alertmanager.store.get(new AlertIdentity(labelsOf(name)))
+      return settled(
+        alertmanager.silences.set(acknowledgementDraft(alert, { name: 'ann', note: '', endsAtMs: clock.nowMs() + minutes * minuteMs })),
+      )
+    },
+    silence: (name, more) => settled(at().silences.set(draft(clock, { matcherSets: [[equals('host', name)]], ...more }))),
+    active: () => nodes.filter((node) => !down.has(node)).map(({ alertmanager }) => alertmanager.silences.count().active),
+    crash: (node) => (hive.crash(node), down.add(node)),
+    start: (node) => (down.delete(node), hive.start(node)),
+  }
+  const settled = async (promise) => (await clock.advance(100), promise)
+  return world
+}
+
+/** These alerts have been paged, and `a` is acknowledged. */
+async function acknowledged(options = {}, ...others) {
+  const world = await open(options)
+  world.fire('a', ...others)
+  expect(await world.pages(2)).toEqual([`firing: ${['a', ...others].join(' ')}`])
+  await world.acknowledge('a')
+  return world
+}
+
+describe.each([
+  ['a separate Alertmanager', { isEmbedded: false }],
+  ['an embedded one', {}],
+  ['a hive', { count: 3 }],
+])('in %s', (_, options) => {
+  it('stops repeats for longer than the log keeps an entry, sends the resolution once, and pages for the next outage', async () => {
+    const world = await acknowledged(options)
+    expect(await world.pages(45)).toEqual([])
+    world.resolve('a')
+    expect(await world.pages(3)).toEqual(['resolved: -a'])
+    expect(new Set(world.active())).toEqual(new Set([0]))
+    world.fire('a')
+    expect(await world.pages(2)).toEqual(['firing: a'])
+  })
+
+  it('pages for other alerts of the group, and does not resolve the group before the acknowledged alert', async () => {
+    const world = await acknowledged(options)
+    world.fire('b')
+    expect(await world.pages(15)).toEqual(['firing: b', 'firing: b'])
+    world.resolve('b')
+    expect(await world.pages(15)).toEqual(['firing: a -b'])
+    world.resolve('a')
+    expect(await world.pages(3)).toEqual(['resolved: -a'])
+  })
+})
+
+describe('an acknowledgement', () => {
+  it('ends at its time limit, and repeats resume', async () => {
+    const world = await open()
+    world.fire('a')
+    await world.pages(1)
+    await world.acknowledge('a', 30)
+    expect([await world.pages(29), await world.pages(3)]).toEqual([[], ['firing: a']])
+  })
+
+  it('does not mute an alert with more labels', async () => {
+    const world = await acknowledged()
+    world.starts.set('a+', world.starts.get('a'))
+    expect(await world.pages(2)).toEqual(['firing: a+'])
+  })
+
+  it('stops an escalation, whose receiver then gets no resolution', async () => {
+    const world = await acknowledged({ routes: [{ continue: true }, { receiver: 'boss', group_wait: '5m' }] })
+    world.fire('b')
+    expect(await world.pages(6)).toEqual(['firing: b', 'boss firing: b'])
+    world.resolve('b')
+    expect((await world.pages(2)).sort()).toEqual(['boss resolved: -b', 'firing: a -b'])
+    world.resolve('a')
+    expect(await world.pages(3)).toEqual(['resolved: -a'])
+  })
+
+  it('sends nothing without send_resolved, and the next outage pages', async () => {
+    const world = await acknowledged({ hook: { send_resolved: false } }, 'b')
+    world.resolve('b')
+    expect(await world.pages(2)).toEqual([])
+    world.resolve('a')
+    expect(await world.pages(2)).toEqual([])
+    world.fire('a')
+    expect(await world.pages(2)).toEqual(['firing: a'])
+  })
+
+  it('keeps the group open and is resolved, although the alert is also inhibited and silenced', async () => {
+    const world = await acknowledged({ more: { inhibit_rules: [{ source_matchers: ['host=c'], target_matchers: ['host=a'] }] } }, 'b')
+    await world.silence('a')
+    await world.silence('c')
+    world.fire('c')
+    world.resolve('b')
+    expect(await world.pages(2)).toEqual(['firing: a -b'])
+    world.resolve('a')
+    expect(await world.pages(2)).toEqual(['resolved: -a'])
+  })
+
+  it('sends nothing while a time interval mutes the route', async () => {
+    const more = { time_intervals: [{ name: 'later', time_intervals: [{ times: [{ start_time: '08:05', end_time: '09:00' }] }] }] }
+    const world = await acknowledged({ routes: [{ mute_time_intervals: ['later'] }], more })
+    await world.pages(4)
+    world.resolve('a')
+    expect([await world.pages(2), world.active()]).toEqual([[], [0]])
+  })
+
+  it('sends the resolution again if the receiver has failed', async () => {
+    const world = await acknowledged()
+    world.pager.accepts = () => false
+    world.resolve('a')
+    await world.pages(2)
+    world.pager.accepts = () => true
+    expect(await world.pages(3)).toEqual(['resolved: -a'])
+  })
+
+  it('sends the resolution to a receiver whose response to the page was lost', async () => {
+    const world = await open({ hook: { timeout: '5s' } })
+    world.fire('b')
+    await world.pages(1)
+    world.pager.takesMs = () => 10_000
+    world.fire('a')
+    expect(await world.pages(1)).toContain('firing: a b')
+    await world.acknowledge('a')
+    world.pager.takesMs = () => 0
+    expect(await world.pages(3)).toEqual([])
+    world.resolve('a')
+    expect(await world.pages(2)).toEqual(['firing: -a b'])
+  })
+
+  it('leaves the resolution to the first node of a hive, and to the next one if that has crashed', async () => {
+    const world = await acknowledged({ count: 3 })
+    await world.acknowledge('a', 60, world.nodes[2].alertmanager)
+    await world.pages(1)
+    world.crash(world.nodes[0])
+    world.resolve('a')
+    expect([await world.pages(3), world.active()]).toEqual([['resolved: -a'], [0, 0]])
+  })
+
+  it('is recorded as silenced, and its resolution as sent', async () => {
+    const world = await acknowledged({}, 'b')
+    const latest = async () => {
+      const sinceMs = world.clock.nowMs()
+      await world.pages(1)
+      return world.nodes[0].alertmanager.decisions
+        .ofGroup('{}:{}')
+        .flatMap(({ kind, why, lastAtMs }) => (lastAtMs < sinceMs ? [] : kind === 'sent' ? why : kind))
+    }
+    world.resolve('b')
+    expect([await latest(), await latest()]).toEqual([['silenced', 'some alerts resolved'], ['silenced']])
+    world.resolve('a')
+    expect(await latest()).toEqual(['all alerts resolved'])
+  })
+})
+
+describe('the acknowledged incident', () => {
+  it.each([true, false])('goes on after a crash; embedded: %s', async (isEmbedded) => {
+    const world = await acknowledged({ isEmbedded })
+    world.crash(world.nodes[0])
+    await world.clock.advance(2 * minuteMs)
+    await world.start(world.nodes[0])
+    expect(await world.pages(15)).toEqual([])
+    world.resolve('a')
+    expect(await world.pages(2)).toEqual(['resolved: -a'])
+  })
+
+  it.each([true, false])('is not the one that began while the server was down; embedded: %s', async (isEmbedded) => {
+    const world = await acknowledged({ isEmbedded })
+    world.crash(world.nodes[0])
+    await world.clock.advance(9 * minuteMs)
+    world.starts.set('a', world.clock.nowMs() - minuteMs)
+    await world.start(world.nodes[0])
+    expect([await world.pages(3), world.active()]).toEqual([['firing: a'], [0]])
+  })
+
+  it('is the same for both servers of an HA pair, in whichever order they post', async () => {
+    const world = await open()
+    const { clock, post } = world
+    const startMs = clock.nowMs()
+    const pages = (minutes, ...offsets) =>
+      world.pagesWhile(minutes, () => offsets.forEach((offsetMs, i) => post('a', startMs - offsetMs, clock.nowMs() + 4 * minuteMs + i)))
+    post('a', startMs - 20_000, startMs + minuteMs)
+    await pages(2, 0, 20_000)
+    await world.acknowledge('a')
+    expect([await pages(12, 20_000, 0), await pages(12, 0, 40_000)]).toEqual([[], []])
+  })
+
+  it.each([null, 4 * minuteMs])('of a sender without starts lasts until that cannot be heard; lifetime: %s', async (lifetimeMs) => {
+    const world = await open()
+    const pages = (minutes) => world.pagesWhile(minutes, () => world.post('a', null, lifetimeMs && world.clock.nowMs() + lifetimeMs))
+    await pages(2)
+    await world.acknowledge('a')
+    expect(await pages(12)).toEqual([])
+    world.crash(world.nodes[0])
+    await world.clock.advance(10 * minuteMs)
+    await world.start(world.nodes[0])
+    expect(await pages(3)).toEqual(['firing: a'])
+  })
+
+  it('does not pass its start on to the next one after the clock was set back', async () => {
+    const world = await open()
+    world.fire('a')
+    await world.pages(1)
+    world.resolve('a')
+    world.post('a', 5_000, world.clock.nowMs() + minuteMs)
+    const id = await world.acknowledge('a')
+    expect(acknowledgementOf(world.nodes[0].alertmanager.silences.get(id)).firingSinceMs).toBe(5_000)
+  })
+
+  const identity = new AlertIdentity(labelsOf('a'))
+  const alertOf = (startMs, endMs) => ({ identity, startsAt: momentOf(startMs), endsAt: momentOf(endMs) })
+  const silenceOf = (sinceMs, note = '') => {
+    return {
+      ...acknowledgementDraft(alertOf(sinceMs, 0), { name: 'ann', note, endsAtMs: 9_999 }),
+      id: 's',
+      startsAtMs: 200,
+      updatedAtMs: 200,
+    }
+  }
+
+  it.each([
+    // at 1000, after an acknowledgement at 200: the recorded start, the alert's start and end; whether it is muted and the silence expired
+    [100, 100, 2_000, true, false],
+    [100, 90, 2_000, true, false],
+    [100, 150, 2_000, false, false],
+    [100, 300, 2_000, false, true],
+    [100, 100, 900, true, true],
+    [100, 10, 50, true, false],
+    [1_500, 1_500, 2_000, true, false],
+    [1_500, 900, 900, true, true],
+  ])('since %d, and an alert from %d to %d', (sinceMs, startMs, endMs, isMuted, isExpired) => {
+    const found = silencesOf(alertOf(startMs, endMs), { matching: () => [silenceOf(sinceMs)] }, 1_000)
+    expect(found).toEqual({ ids: isMuted ? ['s'] : [], isAcknowledged: isMuted, ended: isExpired ? ['s'] : [] })
+  })
+
+  it('is recognized by comment and matchers together', () => {
+    const silence = silenceOf(100, 'mine')
+    const [matchers] = silence.matcherSets
+    expect(acknowledgementOf(silence)).toMatchObject({ silenceId: 's', name: 'ann', note: 'mine', firingSinceMs: 100, endsAtMs: 9_999 })
+    // A tenant's scope may add a matcher
+    expect(acknowledgementOf({ ...silence, matcherSets: [[...matchers, { name: 'env', kind: '!=', value: 'x' }]] })).not.toBeNull()
+    for (const edit of [
+      { comment: 'ACK! This alert was acknowledged using karma' },
+      { comment: silence.comment.replace('1970-01', '1970-13') },
+      { matcherSets: [matchers.slice(1)] },
+      { matcherSets: [matchers, matchers] },
+    ])
+      expect(acknowledgementOf({ ...silence, ...edit })).toBeNull()
+  })
+
+  it.each(['', 'two\nlines', silenceOf(5, 'x').comment])('is not changed by the note %j', (note) => {
+    const comment = { note, fingerprint: '0123456789abcdef', firingSinceMs: 7 }
+    expect(parseAcknowledgementComment(printAcknowledgementComment(comment))).toEqual(comment)
+  })
+})
+
+it.each([
+  [[], ['resolved: -b']],
+  [['--silences.send-resolved'], ['firing: a -b', 'resolved: -a']],
+])('with the flags %j, silenced alerts end as %j', async (flags, expected) => {
+  const world = await open({ flags })
+  await world.silence('c')
+  world.fire('a', 'b', 'c')
+  expect(await world.pages(2)).toEqual(['firing: a b'])
+  await world.silence('a')
+  expect(await world.pages(12)).toEqual(['firing: b'])
+  const pages = []
+  for (const name of ['b', 'c', 'a']) {
+    world.resolve(name)
+    pages.push(...(await world.pages(12)))
+  }
+  expect([pages, world.active()]).toEqual([expected, [2]])
+})
