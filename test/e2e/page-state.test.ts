@@ -160,4 +160,15 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     await button('notified').click()
     expect(parameter(page.url(), 'decision')).toBe('failed')
   })
+
+  it('acknowledges an alert, shows the note as text, and withdraws it', async () => {
+    await page.goto(`${alertmanager}/notifications?silenced=true`)
+    await button('Acknowledge').click()
+    await page.getByLabel('Your name').fill('ann')
+    await page.getByLabel('Note').fill('<b>on it</b>')
+    await page.keyboard.press('Enter')
+    expect(await page.getByText('acknowledged until').textContent()).toContain('by ann: <b>on it</b>')
+    await button('Withdraw').click()
+    await button('Acknowledge').waitFor()
+  })
 })

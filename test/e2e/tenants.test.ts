@@ -289,6 +289,15 @@ describe.each(shapes)('%s', (_, count) => {
     expect((await send(`${node.server}/alertmanager/api/v2/silence/${bankSilence}`, 'shop', undefined, {}, 'DELETE')).status).toBe(404)
     expect((await (await get(at(bankSilence), 'bank')).json()).status.state).toBe('active')
 
+    const acknowledge = (tenant) => {
+      const { fingerprint } = silenced.find(({ labels }) => labels.tenant_id === tenant)
+      return send(`${node.server}/alertmanager/api/promhive/alerts/${fingerprint}/acknowledgement`, 'shop', '{"name":"forged"}', json)
+    }
+    expect((await acknowledge('bank')).status).toBe(404)
+    const acknowledgement = await (await acknowledge('shop')).json()
+    expect(acknowledgement.name).toBe('shop')
+    expect((await send(at(acknowledgement.silenceID), 'shop', undefined, {}, 'DELETE')).status).toBe(200)
+
     const alert = JSON.stringify([{ labels: { alertname: 'Forged', tenant_id: 'bank' } }])
     expect((await send(`${node.alertmanager}/api/v2/alerts`, 'shop', alert, json)).status).toBe(400)
     expect(await (await get(`${node.alertmanager}/api/v2/alerts`, 'admin')).text()).not.toContain('Forged')

@@ -66,7 +66,7 @@ export function snapshotOf(
   for (const alert of alerts) {
     const { identity } = alert
     const { ids: by, isAcknowledged, ended } = silencesOf(alert, silences, nowMs)
-    endedAcknowledgements.push(...ended)
+    for (const id of ended) endedAcknowledgements.push(id)
     if (mutedBy.length === 0 && (isAcknowledged || (sendsSilencedResolved && by.length > 0))) {
       followed.push(alert)
       if (isResolved(alert, nowMs)) continue
@@ -93,8 +93,8 @@ export function snapshotOf(
 }
 
 /**
- * The snapshot for a receiver that believes these alerts to be firing. The resolutions of such followed alerts become notifiable. Those that
- * still fire remain in `followed`: they cause no notification, but keep the group from being resolved.
+ * The snapshot for a receiver that believes these alerts to be firing. The resolutions of such followed alerts become notifiable. Those
+ * that still fire remain in `followed`: they cause no notification, but keep the group from being resolved.
  */
 export function forReceiver(snapshot: GroupSnapshot, notified: Iterable<bigint>): GroupSnapshot {
   if (snapshot.followed.length === 0) return snapshot

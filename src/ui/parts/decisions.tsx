@@ -70,7 +70,7 @@ function Reason({ decision: { decision, why = '' }, known }: { decision: Decisio
   if (decision === 'silenced') {
     return why.split(', ').map((id) => {
       const silence = known.silences.find((one) => one.id === id)
-      const text = silence === undefined ? `silence ${id.slice(0, 8)}` : `by ${silence.createdBy}: ${silence.comment}`
+      const text = silence === undefined ? `silence ${id.slice(0, 8)}` : silenceText(silence)
       return (
         <a key={id} href={`silences?id=${id}`}>
           {text}
@@ -86,6 +86,13 @@ function Reason({ decision: { decision, why = '' }, known }: { decision: Decisio
   if (decision === 'joined') return <>came to this group</>
   return <>{why}</>
 }
+
+function silenceText({ createdBy, comment }: NamedSilence): string {
+  const note = parseAcknowledgementComment(comment)?.note
+  return note === undefined ? `by ${createdBy}: ${comment}` : `acknowledged ${byText(createdBy, note)}`
+}
+
+const byText = (name: string, note: string): string => `by ${name}${note === '' ? '' : `: ${note}`}`
 
 function AlertNames({ decision: { alerts, alertsLeftOut = 0 } }: { decision: DecisionResponse }) {
   const count = alerts.length + alertsLeftOut
@@ -123,7 +130,7 @@ export function quietText(alert: SentAlert, known: Known): string {
   const acknowledgement = acknowledgementOfAlert(alert, known.silences)
   if (acknowledgement !== null) {
     const { name, note, endsAt } = acknowledgement
-    return `acknowledged until ${clockText(endsAt)} by ${name}${note === '' ? '' : `: ${note}`}`
+    return `acknowledged until ${clockText(endsAt)} ${byText(name, note)}`
   }
   if (silencedBy.length > 0) {
     const silence = known.silences.find(({ id }) => id === silencedBy[0])

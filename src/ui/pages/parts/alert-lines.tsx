@@ -35,6 +35,8 @@ const classOf = ({ alert, fate }: Row): string =>
   fate !== 'active' ? 'quieted' : alert.state === 'pending' ? 'pending' : { bad: 'firing', warning: 'pending', off: 'quieted' }[levelOf(alert.labels)] // prettier-ignore
 
 function StateOf({ row: { alert, fate } }: { row: Row }) {
+  // The column is too narrow for this word, which the line has further right
+  if (fate === 'acknowledged') return <State of="off">{alert.state}</State>
   if (fate !== 'active') return <State of="off">{fate}</State>
   return <State of={alert.state === 'pending' ? 'waiting' : levelOf(alert.labels)}>{alert.state}</State>
 }
@@ -118,7 +120,9 @@ function OneAlert({ row, lost, known, reload, without = [] }: AlertProps) {
         {sent !== undefined &&
           (fate === 'active' ? <span>→ {receiversOf(sent)}</span> : <span class="quiet">{quietText(sent, known)}</span>)}
         {fate === 'active' && unreached !== undefined && <Unreached decision={unreached} />}
-        {sent !== undefined && <AcknowledgeButton alert={sent} isAcknowledged={fate === 'acknowledged'} changed={reload} />}
+        {sent !== undefined && alert.state === 'firing' && (
+          <AcknowledgeButton alert={sent} isAcknowledged={fate === 'acknowledged'} changed={reload} />
+        )}
         <WebLink to={annotations['runbook_url']}>Runbook</WebLink>
       </div>
       <div class="figures">
