@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { parseAcknowledgementComment, printAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
 import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
 import { acknowledgementDraft, acknowledgementOf, silencesOf } from '../../../src/alerting/muting/acknowledgements.ts'
+import { notifiedHashes } from '../../../src/alerting/notifying/decide.ts'
+import { snapshotOf } from '../../../src/alerting/notifying/group-snapshot.ts'
 import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 import { equals } from '../../../src/model/matcher.ts'
@@ -325,4 +327,19 @@ it.each([
     pages.push(...(await world.pages(12)))
   }
   expect([pages, world.active()]).toEqual([expected, [2]])
+})
+
+it('the flag does not follow an alert that is only inhibited', () => {
+  const alert = { identity: new AlertIdentity(labelsOf('a')), endsAt: momentOf(1) }
+  const group = { alerts: () => [alert], route: { activeTimeIntervals: [] } }
+  const muting = { inhibitor: { inhibitionOf: () => ({}) }, intervals: { holding: () => [] }, silences: { matching: () => [] } }
+  expect(snapshotOf(group, { ...muting, sendsSilencedResolved: true }, 2, 2)).toMatchObject({ followed: [], inhibited: [{}] })
+})
+
+it.each([
+  [5, [1n, 2n]],
+  [20, [1n]],
+])('after a notification at %d and a lost response at 10, a receiver may know %s', (sentMonotonicMs, expected) => {
+  const entry = { firing: BigUint64Array.of(1n), sentMonotonicMs }
+  expect([...notifiedHashes(entry, { firing: new Set([2n]), monotonicMs: 10 })]).toEqual(expected)
 })
