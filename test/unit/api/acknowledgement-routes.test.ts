@@ -82,7 +82,7 @@ it('lets a tenant withdraw only its own', async () => {
 })
 
 it('amtool acknowledges all alerts that match, and withdraws that', async () => {
-  const lines = []
+  const lines: string[] = []
   const io = { print: (line) => lines.push(line) }
   const server = { url: rig.url, httpConfigFile: '', timeoutMs: 10_000, checksVersion: false, isVerbose: false }
   const session = { io, mode: 'fallback', client: () => connect(server, nodeHttp({ environment: {}, userAgent: 'test' }), io) }
