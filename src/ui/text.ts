@@ -208,3 +208,5 @@ export function bytesText(bytes: number): string {
 
 /** A message of the server, with a full stop. Its first letter stays, because it may be that of a name. */
 export const sentence = (message: string): string => message.replace(/[^.!?]$/, '$&.')
+
+export const sinceText = (time: string): string => `${clockText(time)}, ${agoText(time)}`

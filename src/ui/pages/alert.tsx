@@ -10,17 +10,15 @@ import { may } from '../server/caller.ts'
 import { setsSilences, useFlags } from '../server/flags.ts'
 import { isReliable, useApi } from '../server/load.ts'
 import { AlertDashboards } from '../parts/alert-dashboards.tsx'
-import { sinceText } from '../parts/decisions.tsx'
 import { Button, Labels, Problem, State, WebLink } from '../parts/elements.tsx'
 import { columnsOf, type Point } from '../graphs/columns.ts'
 import { Plot, type Shade } from '../parts/plot.tsx'
-import { clockText, durationText, queryLink, shortNumber, type LabelSet } from '../text.ts'
+import { clockText, durationText, queryLink, shortNumber, sinceText, type LabelSet } from '../text.ts'
 import { silenceLink, useAlertmanagers } from '../server/where-alertmanagers-are.ts'
 import { Before } from './parts/alert-before.tsx'
 import { useUnit } from '../graphs/use-unit.ts'
 import { valueText } from '../graphs/values.ts'
 import { useLater } from '../navigation/later.ts'
-import { AlertNotifications } from './parts/alert-notifications.tsx'
 import { ScrapeError, Where } from './parts/alert-where.tsx'
 import { useBegins, useLastActive, useStoredLabels } from './parts/alert-since.ts'
 import { Occurrences } from './parts/alert-occurrences.tsx'
@@ -82,7 +80,7 @@ export default function AlertPage() {
       {alert !== undefined && <Where labels={alert.labels} siblings={all.flatMap(({ alerts }) => alerts ?? [])} />}
       <div class="columns">
         <Section title="Who was notified">
-          <AlertNotifications labels={labels} isFiring={alert?.state === 'firing'} />
+          <Notifications labels={labels} isFiring={alert?.state === 'firing'} />
         </Section>
         {alert !== undefined && (
           <Section title="Shortly before">
@@ -200,4 +198,10 @@ function spansOf(values: readonly Point[], stepMs: number, state: string | undef
     else spans.push({ fromMs: ms, toMs: ms, kind: state === 'firing' ? 'bad' : 'waiting' })
   }
   return spans
+}
+
+/** Loaded after the page, whose graph takes most of the bytes that a first load may have. */
+function Notifications(props: { labels: LabelSet; isFiring: boolean }) {
+  const Loaded = useLater(true, async () => (await import('./parts/alert-notifications.tsx')).AlertNotifications)
+  return Loaded && <Loaded {...props} />
 }

@@ -2,7 +2,7 @@
 import { parseAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { deadReceivers, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
-import { agoText, clockText, countText, seriesText } from '../text.ts'
+import { clockText, countText, seriesText, sinceText } from '../text.ts'
 import { State } from './elements.tsx'
 
 export type NamedSilence = Readonly<{ id: string; comment: string; createdBy: string; endsAt: string }>
@@ -142,5 +142,3 @@ export function quietText(alert: SentAlert, known: Known): string {
   }
   return mutedBy.length > 0 ? `muted by the time interval ${mutedBy.join(', ')}` : ''
 }
-
-export const sinceText = (time: string): string => `${clockText(time)}, ${agoText(time)}`
