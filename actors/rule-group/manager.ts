@@ -34,6 +34,7 @@ import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
 import { ruleGroup } from './machine.ts'
 import { outgoing } from './outgoing-alert.ts'
+import { SelectorChecks, type SelectorSource } from './selector-checks.ts'
 import { onIncomplete, onUnavailable, withRetries } from '../../src/rules/retries.ts'
 import type { ItemCost } from '../../cluster/placement/slot-costs.ts'
 
@@ -43,6 +44,8 @@ export type RuleManagerDependencies = Readonly<{
   /** Default: each query runs alone. */
   batches?: Readonly<{ query: BatchFunction; costMax: number }>
   selectLast: SelectLastFunction
+  /** Default: selectors are not checked. */
+  selectors?: SelectorSource
   appender: Appender
   /** The memory for all alerts; default: no limit. */
   alertBytes?: number
@@ -94,6 +97,7 @@ type Namesakes = ReadonlyMap<string, number>
 export class RuleManager {
   readonly #deps: RuleManagerDependencies
   readonly #environment: RuleEnvironment
+  readonly #selectors: SelectorChecks | undefined
   readonly #groups = new Map<string, Running>()
   readonly #leaving = new Set<Timer>()
   /** Groups that have moved to another node, until their last evaluation has ended. */
@@ -138,6 +142,7 @@ export class RuleManager {
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       notify: (expr, alerts, rule) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl, rule))),
     }
+    this.#selectors = deps.selectors && new SelectorChecks({ ...deps.selectors, clock, logger, features, metrics: deps.metrics })
     this.#unshare = deps.share?.onChange(() => {
       this.#release((group) => !deps.share!.isOwn(groupItem(group)))
       // The expressions have been parsed before, so this cannot fail
@@ -158,6 +163,7 @@ export class RuleManager {
     this.#isStarted = true
     for (const group of this.#groups.values()) this.#run(group)
     if (this.#expiring === null) this.#sendExpiringLater()
+    this.#selectors?.start()
   }
 
   /** Periodically resends alerts that are about to expire, because an evaluation may wait for other nodes or its slot for that long. */
@@ -177,6 +183,7 @@ export class RuleManager {
     this.#stopped = true
     this.#unshare?.()
     this.#expiring?.cancel()
+    this.#selectors?.stop()
     for (const timer of this.#leaving) timer.cancel()
     this.#leaving.clear()
     for (const { state } of this.#groups.values()) state.cancel()
@@ -187,8 +194,12 @@ export class RuleManager {
 
   /** The groups for the API, sorted by file and name. */
   groups(): readonly RuleGroupStatus[] {
-    const all = Array.from(this.#groups.values(), ({ state }) => state.status())
+    const all = Array.from(this.#groups.values(), ({ state }) => this.#statusOf(state))
     return all.sort((a, b) => compareText(a.file, b.file) || compareText(a.name, b.name))
+  }
+
+  #statusOf(state: GroupState): RuleGroupStatus {
+    return this.#selectors?.marked(state.status(), state.options) ?? state.status()
   }
 
   /** All groups, including those that other nodes of a hive evaluate. */
@@ -213,13 +224,13 @@ export class RuleManager {
           }),
       ),
     )
-    return asked.map(({ state }) => state.status())
+    return asked.map(({ state }) => this.#statusOf(state))
   }
 
   /** Pauses or resumes a rule group; see `pauseGroup` in protocols/bus/control.ts. */
   pause(order: Pause): readonly RuleGroupStatus[] {
     this.#deps.pauses?.take([{ ...order, one: this.#endingOf(order.of, order.one) }])
-    return this.#named(order.of, order.one).map(({ state }) => state.status())
+    return this.#named(order.of, order.one).map(({ state }) => this.#statusOf(state))
   }
 
   /** @param file '' for any. */
@@ -283,6 +294,8 @@ export class RuleManager {
       this.#groups.set(key, running)
       if (this.#isStarted) this.#run(running)
     }
+    const own = Array.from(this.#groups.values(), ({ state }) => state.options)
+    this.#selectors?.configure(options, own)
   }
 
   /** Does the long part of applying a configuration, while the running groups continue. */

@@ -3238,6 +3238,23 @@ data:
           description: The log of {{ $labels.namespace }}/{{ $labels.pod }} says what
             has happened. Please report it as a bug.
           summary: A part of Promhive has failed and started again.
+      - alert: PromhiveRuleMetricVanished
+        annotations:
+          description: '{{ $labels.rule }} needs {{ $labels.metric }}. /rules says when
+            it ended, and suggests similar names.'
+          summary: A rule has no result, because its metric has vanished while the targets
+            are up.
+        expr: |
+          max by (rule, metric) (promhive_rule_metric_vanished{
+            job="promhive",
+            metric!~"kube_(job|horizontalpodautoscaler|persistentvolume|poddisruptionbudget|resourcequota|statefulset).*",
+            metric!~"kube_(node_spec_taint|pod_status_reason|pod_container_status_waiting_reason)|kubelet_volume_stats_.+",
+            metric!~"(prometheus_remote_storage|prometheus_sd|promhive_history|promhive_kubernetes)_.+"
+          })
+        for: 10m
+        keep_firing_for: 5m
+        labels:
+          severity: warning
         expr: increase(promhive_actor_restarts_total{job="promhive"}[15m]) > 0
         labels:
           severity: warning

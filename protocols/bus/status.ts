@@ -91,6 +91,18 @@ type RuleCommon = Readonly<{
   lastError: string
   evaluationMs: number
   lastEvaluationMs: number
+  /** Undefined if there are none. Releases before 0.5 omit it. */
+  emptySelectors?: readonly EmptySelector[]
+}>
+/** A selector that finds nothing, so that its rule cannot have a result. */
+export type EmptySelector = Readonly<{
+  selector: string
+  /** No sample of the metric is stored; its series have ended; or its current series have other label values. */
+  reason: 'unknown' | 'ended' | 'labels'
+  message: string
+  lastSampleMs?: number
+  /** A target that is up, and should expose the metric. */
+  vanished?: Readonly<{ metric: string; job: string; instance: string }>
 }>
 export type RecordingRuleStatus = RuleCommon &
   Readonly<{

@@ -98,6 +98,16 @@ type RuleCommon = Readonly<{
   /** Seconds. */
   evaluationTime: number
   lastEvaluation: string
+  /** An extension of Promhive, only for rules that cannot have a result. */
+  emptySelectors?: readonly EmptySelectorData[]
+}>
+/** See EmptySelector in protocols/bus/status.ts. */
+export type EmptySelectorData = Readonly<{
+  selector: string
+  reason: 'unknown' | 'ended' | 'labels'
+  message: string
+  lastSample?: string
+  vanished?: Readonly<{ metric: string; job: string; instance: string }>
 }>
 export type RecordingRuleData = RuleCommon & Readonly<{ type: 'recording' }>
 export type AlertingRuleData = RuleCommon &

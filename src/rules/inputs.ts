@@ -35,7 +35,7 @@ const needs: Readonly<Record<string, Need>> = {
 const needOf = (func: string): Need => needs[func] ?? (func.endsWith('_over_time') ? 'any' : 'newest')
 
 /** Calculated durations are rare, and count as none. */
-const msOf = (duration: DurationExpr | null): number => (duration?.kind === 'constant' ? duration.ms : 0)
+export const msOf = (duration: DurationExpr | null): number => (duration?.kind === 'constant' ? duration.ms : 0)
 
 export function inputsOf(root: Expr): Input[] {
   // An expression such as `time() - last_success` changes as its samples age

@@ -49,7 +49,15 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   // a mechanism's file has its section of the configuration, too
   'src/discovery': ['src/base', 'src/model', 'src/ports', 'src/yaml', 'src/schema', 'src/cloud'],
   'src/scrape': ['src/base', 'src/model', 'src/ports', 'src/relabel', 'protocols/exposition'],
-  'src/rules': ['src/base', 'src/model', 'src/promql', 'src/template', 'protocols/bus', 'protocols/http/value-label.ts'],
+  'src/rules': [
+    'src/base',
+    'src/model',
+    'src/promql',
+    'src/template',
+    'protocols/bus',
+    'protocols/http/value-label.ts',
+    'protocols/http/similar-names.ts',
+  ],
   'src/notifier': ['src/base', 'src/model', 'src/ports', 'src/template'],
   'src/alerting': ['src/base', 'src/model', 'src/ports', 'src/template', 'protocols'],
   // what is configured is what they send with

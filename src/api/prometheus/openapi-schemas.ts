@@ -52,6 +52,14 @@ const ruleFields = {
   'lastError?': text,
   evaluationTime: seconds,
   lastEvaluation: dateTime,
+  'emptySelectors?': listOf(
+    record({
+      ...fields(text, 'selector message'),
+      reason: oneOfTexts('unknown', 'ended', 'labels'),
+      'lastSample?': dateTime,
+      'vanished?': record(fields(text, 'metric job instance')),
+    }),
+  ),
 }
 
 /** Schemas that several responses share, by the name in references. */

@@ -1,11 +1,12 @@
 // /api/v1/rules and /api/v1/alerts.
 import { createHash } from 'node:crypto'
 import type { RuleGroupAddress } from '../../../protocols/bus/control.ts'
-import type { AlertStatus, RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
+import type { AlertStatus, EmptySelector, RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
 import type {
   AlertData,
   AlertingRuleData,
   AlertmanagersData,
+  EmptySelectorData,
   RecordingRuleData,
   RulesData,
 } from '../../../protocols/http/prometheus-responses.ts'
@@ -208,6 +209,7 @@ function ruleData(rule: RuleStatus, excludeAlerts: boolean): RecordingRuleData |
     ...(rule.lastError !== '' && { lastError: rule.lastError }),
     evaluationTime: rule.evaluationMs / 1000,
     lastEvaluation: timeText(rule.lastEvaluationMs),
+    ...(rule.emptySelectors !== undefined && { emptySelectors: rule.emptySelectors.map(emptySelectorData) }),
   }
   if (rule.kind === 'recording') return { ...common, type: 'recording' }
   return {
@@ -219,6 +221,10 @@ function ruleData(rule: RuleStatus, excludeAlerts: boolean): RecordingRuleData |
     annotations: labelsToObject(rule.annotations),
     alerts: excludeAlerts ? null : rule.alerts.map(alertData),
   }
+}
+
+function emptySelectorData({ lastSampleMs, ...empty }: EmptySelector): EmptySelectorData {
+  return { ...empty, ...(lastSampleMs !== undefined && { lastSample: timeText(lastSampleMs) }) }
 }
 
 function bytesOf(alerts: readonly AlertData[]): number {

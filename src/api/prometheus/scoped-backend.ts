@@ -169,8 +169,11 @@ function scopedGroup(group: RuleGroupStatus, scope: Scope): RuleGroupStatus {
 
 const hiddenError = 'the error is hidden, because it may quote series of other tenants'
 
-/** A rule that reads series outside the scope is visible if the labels that it sets are in the scope, or those of one of its alerts. */
-function scopedRule(rule: RuleStatus, owner: Labels, scope: Scope): RuleStatus | null {
+/**
+ * A rule that reads series outside the scope is visible if the labels that it sets are in the scope, or those of one of its alerts.
+ * Its empty selectors are hidden, because they name metrics, label values and targets of other tenants.
+ */
+function scopedRule({ emptySelectors: _hidden, ...rule }: RuleStatus, owner: Labels, scope: Scope): RuleStatus | null {
   const isOwn = scope.includes(owner.length === 0 ? rule.labels : mergePairs(rule.labels, owner))
   const lastError = rule.lastError === '' ? '' : hiddenError
   if (rule.kind === 'recording') return isOwn ? { ...rule, lastError } : null

@@ -92,6 +92,15 @@ ${serviceRules.join('')}
           severity: warning
         annotations:
           summary: 'A rule in {{ $labels.rule_group }} fails, so its alerts cannot fire'
+
+      - alert: MetricVanished
+        expr: max by (rule, metric) (promhive_rule_metric_vanished)
+        for: 10m
+        keep_firing_for: 5m # rules are checked anew after a restart
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.metric }} has vanished, so the rule {{ $labels.rule }} has no result: the page Rules says more'
 `
 }
 

@@ -52,6 +52,7 @@ import { wholeFromMs } from '../../query/remote-read/local-start.ts'
 import type { RequestOwn } from '../hive/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
 import { withBucket } from '../../history/service/queryable.ts'
+import { selectorReads } from '../../query/selector-reads.ts'
 import { shardsQueryable } from '../../query/shards-queryable.ts'
 import { withRemoteRead } from '../../query/remote-read/queryable.ts'
 import { isolationSource } from '../../replication/reading/isolation-source.ts'
@@ -194,6 +195,7 @@ export function createRules(
 ): RuleManager {
   const { clock, metrics, logger } = ports
   const query: QueryFunction = (...request) => queries.ruleQuery(...request)
+  const shards = shardsQueryable(storage)
   return new RuleManager({
     clock,
     metrics,
@@ -212,6 +214,11 @@ export function createRules(
     query: flags['web.enable-remote-write-receiver'] ? withRetries(query, onDuplicates, clock) : query,
     batches: { query: (...request) => queries.ruleBatch(...request), costMax: batchCostMax(memory.queryBytes) },
     selectLast: (...request) => queries.selectLast(...request),
+    selectors: {
+      reads: (signal) => selectorReads(shards, signal),
+      lookbackMs: flags['query.lookback-delta'],
+      readsRemote: () => loaded().config.remoteRead.some(({ readRecent }) => readRecent),
+    },
     appender: storage.appender,
     alertBytes: alertBytes(memory),
     send: (alerts) => notifier.send(alerts),

@@ -7,12 +7,17 @@ import { Chips, Filter, matches, Problem, State, stateChips } from '../parts/ele
 import { OrderButton, PauseButton } from '../parts/order-button.tsx'
 import { shownMax } from '../browser/settings.ts'
 import { agoText, durationText, seriesText } from '../text.ts'
+import { EmptySelectors, hasVanished } from './rules/empty-selectors.tsx'
 import { draftParameters } from './parts/draft-rule.ts'
 import { groupLink, savesRules } from './rules/requests.ts'
 import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
 import { SwitchedOff } from '../parts/switched-off.tsx'
 
 type Group = RulesData['groups'][number]
+type Rule = Group['rules'][number]
+
+const stateOf = (rule: Rule): string => (rule.health === 'ok' && rule.emptySelectors !== undefined ? 'empty' : rule.health)
+const needsPerson = (rule: Rule): boolean => rule.health === 'err' || hasVanished(rule)
 
 export default function RulesPage() {
   const flags = useFlags()
@@ -28,26 +33,19 @@ export default function RulesPage() {
       group,
       rules: group.rules.filter(
         (rule) =>
-          (health.length === 0 || health.includes(rule.health)) &&
+          (health.length === 0 || health.includes(stateOf(rule))) &&
           matches(search, `${group.name} ${group.file} ${rule.name} ${rule.query}`),
       ),
     }))
     .filter((one) => one.rules.length > 0)
-    .sort(
-      (a, b) =>
-        Number(b.rules.some((rule) => rule.health === 'err')) - Number(a.rules.some((rule) => rule.health === 'err')) ||
-        load(b.group) - load(a.group),
-    )
+    .sort((a, b) => Number(b.rules.some(needsPerson)) - Number(a.rules.some(needsPerson)) || load(b.group) - load(a.group))
   return (
     <>
       <div class="bar">
         <h1>Rules</h1>
         <Filter value={search} set={setSearch} what="rules" />
         <Chips
-          chips={stateChips(
-            { err: 'Failing', ok: 'Good', unknown: 'Not run yet' },
-            rules.map((rule) => rule.health),
-          )}
+          chips={stateChips({ err: 'Failing', empty: 'No series', ok: 'Good', unknown: 'Not run yet' }, rules.map(stateOf))}
           chosen={health}
           choose={chooseHealth}
           waits={answer === null}
@@ -67,7 +65,7 @@ export default function RulesPage() {
         <p class="empty">{savesRules(flags) ? 'There are no rules yet.' : 'No rule files are configured.'}</p>
       )}
       {shown.slice(0, shownMax()).map(({ group, rules: some }) => (
-        <details key={`${group.file} ${group.name}`} class="box" open={shown.length <= 8 || some.some((rule) => rule.health === 'err')}>
+        <details key={`${group.file} ${group.name}`} class="box" open={shown.length <= 8 || some.some(needsPerson)}>
           <summary>
             <b>{group.name}</b> <span class="quiet">{group.file}</span>
             {group.owner !== undefined && <span class="quiet">only {seriesText(group.owner)}</span>}
@@ -82,12 +80,16 @@ export default function RulesPage() {
               </State>
               <b class="name">{rule.name}</b>
               {rule.type === 'alerting' && <Alerts of={rule} />}
+              {rule.emptySelectors !== undefined && (
+                <State of={hasVanished(rule) ? 'bad' : 'off'}>{hasVanished(rule) ? 'metric has vanished' : 'no series'}</State>
+              )}
               <a class="push" href={`query?${new URLSearchParams({ 'g0.expr': rule.query, 'g0.tab': 'graph' }).toString()}`}>
                 Graph
               </a>
               {rule.type === 'alerting' && <a href={backtestLink(group, rule)}>Backtest</a>}
               <pre>{rule.query}</pre>
               <Problem text={rule.lastError ?? ''} />
+              <EmptySelectors of={rule.emptySelectors ?? []} />
             </div>
           ))}
           {group.saved !== undefined && savesRules(flags, group.saved.tenant) && (

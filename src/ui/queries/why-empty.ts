@@ -1,6 +1,7 @@
 // Explains why an expression has no result: finds the first selector without series, and the matcher that excludes everything.
 import { ApiFailure, callApi, messageOf, type Parameters } from '../server/api.ts'
 import type { QueryPart, QueryParts } from '../../../protocols/http/query-parts.ts'
+import { nearNames, suggestionOf } from '../../../protocols/http/similar-names.ts'
 import { clockText, quoted, shortNumber } from '../text.ts'
 
 type Matcher = Readonly<{ name: string; type: string; value: string }>
@@ -109,24 +110,7 @@ async function similarNames(matchers: readonly Matcher[], signal: AbortSignal): 
   const name = matchers.find((one) => one.name === '__name__' && one.type === '=')?.value
   if (name === undefined) return ''
   const { data } = await complete<readonly string[]>('api/v1/label/__name__/values', {}, signal)
-  const most = Math.ceil(name.length / 6)
-  const near = data
-    .filter((one) => one !== name && Math.abs(one.length - name.length) <= most)
-    .map((one) => [distanceOf(name, one), one] as const)
-    .filter(([distance]) => distance <= most)
-    .sort((a, b) => a[0] - b[0])
-  return near.length === 0 ? '' : ` Did you mean ${near.slice(0, 3).map(([, one]) => one).join(' or ')}?` // prettier-ignore
-}
-
-/** Number of letters that have to be inserted, removed or changed to make one text from the other. */
-export function distanceOf(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, i) => i)
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= b.length; j++) next.push(Math.min(next[j - 1]! + 1, row[j]! + 1, row[j - 1]! + Number(a[i - 1] !== b[j - 1])))
-    row = next
-  }
-  return row[b.length]!
+  return suggestionOf(nearNames(name, data))
 }
 
 /** Whether a matcher also matches series without the label. */

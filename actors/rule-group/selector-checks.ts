@@ -1,0 +1,198 @@
+// Finds the rules of this node that cannot have a result, because a selector finds nothing (src/rules/selectors/).
+//
+// The checks run beside the evaluations, once in twenty intervals. Counting series in the evaluations was rejected: it would say nothing
+// of the time before a start, and a selector with a long range would hide a vanished metric for as long.
+import type { EmptySelector, RuleGroupStatus } from '../../protocols/bus/status.ts'
+import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
+import { takeSlices } from '../../src/base/slices.ts'
+import type { Steps } from '../../src/base/steps.ts'
+import { labelsKey, labelValue, type Labels } from '../../src/model/labels.ts'
+import { matchersKey } from '../../src/model/matcher.ts'
+import { untilMark, type Clock, type Timer } from '../../src/ports/clock.ts'
+import type { PromqlFeatures } from '../../src/promql/ast.ts'
+import { readExpression } from '../../src/rules/expression.ts'
+import { groupKey } from '../../src/rules/group.ts'
+import type { RuleGroup, RuleManagerOptions, RuleOptions } from '../../src/rules/options.ts'
+import { exactName, needOf, selectorNeeds, unmet, vanishedMetricsName, type SeriesNeed } from '../../src/rules/selectors/needs.ts'
+import { SelectorWatch } from '../../src/rules/selectors/selector-watch.ts'
+import { StoredSeries, type SeriesReads } from '../../src/rules/selectors/stored-series.ts'
+
+export type SelectorSource = Readonly<{
+  reads: (signal: AbortSignal) => SeriesReads
+  lookbackMs: number
+  /** Whether rules also read current series of other servers, of which the shards know nothing. */
+  readsRemote: () => boolean
+}>
+export type SelectorChecksDependencies = SelectorSource &
+  Readonly<{ clock: Clock; logger: Logger; metrics: MetricsRegistry; features: PromqlFeatures }>
+
+/** An alerting rule is not checked if this annotation is "false". */
+const switchAnnotation = 'promhive_check_selectors'
+const intervalsPerPeriod = 20
+const periodMsRange = [10_000, 600_000] as const
+/** Diagnoses take dozens of reads, so further ones wait for the next round. */
+const diagnosesPerRoundMax = 100
+/** The time that discovery needs after a start, before the first scrapes. */
+const discoveryMs = 10_000
+
+/** What is checked for the rules of one owner: needs by expression, and watches by `matchersKey`. */
+type OwnerChecks = Readonly<{ owner: Labels; needs: Map<string, SeriesNeed>; watches: Map<string, SelectorWatch> }>
+type Configuration = Readonly<{ options: RuleManagerOptions; own: readonly RuleGroup[] }>
+
+export class SelectorChecks {
+  readonly #deps: SelectorChecksDependencies
+  readonly #vanished: Numbers
+  readonly #abort = new AbortController()
+  /** The latest configuration, and the one for which `#owners` and `#recorders` were made. */
+  #wanted: Configuration | null = null
+  #applied: Configuration | null = null
+  /** By `labelsKey` of the owner. */
+  #owners = new Map<string, OwnerChecks>()
+  /** By the name of a metric, the keys of the owners whose rules record it, on any node. */
+  #recorders = new Map<string, Set<string>>()
+  #timer: Timer | null = null
+
+  constructor(deps: SelectorChecksDependencies) {
+    this.#deps = deps
+    const help = 'Is 1 for each rule that needs a metric which has vanished while its targets are up.'
+    this.#vanished = deps.metrics.gauge(vanishedMetricsName, help, ['rule_group', 'rule', 'metric'])
+  }
+
+  /** Takes effect with the next round. @param own the groups that this node evaluates. */
+  configure(options: RuleManagerOptions, own: readonly RuleGroup[]): void {
+    this.#wanted = { options, own }
+  }
+
+  start(): void {
+    // A new server has no series until its targets have been scraped
+    if (this.#timer === null) this.#runAfter(discoveryMs + 2 * this.#roundMs())
+  }
+
+  stop(): void {
+    this.#abort.abort()
+    this.#timer?.cancel()
+  }
+
+  /** Adds the empty selectors to the status of a group. */
+  marked(status: RuleGroupStatus, group: RuleGroup): RuleGroupStatus {
+    const rules = status.rules.map((rule, i) => {
+      const emptySelectors = this.#findings(group, group.rules[i]!)
+      return emptySelectors.length === 0 ? rule : { ...rule, emptySelectors }
+    })
+    return { ...status, rules }
+  }
+
+  #findings(group: RuleGroup, rule: RuleOptions): EmptySelector[] {
+    const { clock, lookbackMs, readsRemote } = this.#deps
+    const ownerKey = labelsKey(group.owner ?? [])
+    const checks = this.#owners.get(ownerKey)
+    const need = isChecked(rule) ? checks?.needs.get(rule.expr) : undefined
+    if (need === undefined) return []
+    const sampleMs = clock.nowMs() - (group.queryOffsetMs ?? this.#applied!.options.queryOffsetMs)
+    const findings = unmet(need, ({ matchers, reachMs }) => {
+      const recorders = this.#recorders.get(exactName(matchers))
+      const isRecorded = recorders !== undefined && (ownerKey === '' || recorders.has('') || recorders.has(ownerKey))
+      const finding = checks!.watches.get(matchersKey(matchers))!.finding(sampleMs - reachMs - lookbackMs, isRecorded)
+      return finding?.vanished === undefined && readsRemote() ? null : finding
+    })
+    return [...new Map(findings.map((finding) => [finding.selector, finding])).values()]
+  }
+
+  #periodMs(): number {
+    return Math.min(Math.max(intervalsPerPeriod * (this.#wanted?.options.intervalMs ?? 0), periodMsRange[0]), periodMsRange[1])
+  }
+
+  /** A round checks the selectors that are due: new ones, those that have just become empty, and once in a period all others. */
+  #roundMs(): number {
+    return this.#periodMs() / 10
+  }
+
+  #runAfter(delayMs: number): void {
+    const { clock, logger } = this.#deps
+    if (this.#abort.signal.aborted) return
+    this.#timer = clock.after(delayMs, () => {
+      void this.#round()
+        .catch((thrown: unknown) => logger.error({ err: messageOf(thrown) }, 'BUG: the check of selectors failed'))
+        .then(() => this.#runAfter(untilMark(clock, this.#roundMs())))
+    })
+  }
+
+  async #round(): Promise<void> {
+    const { clock } = this.#deps
+    const isRunning = (): boolean => !this.#abort.signal.aborted
+    const wanted = this.#wanted
+    const isNew = wanted !== null && wanted !== this.#applied
+    if (isNew) await takeSlices(this.#apply(wanted), clock, isRunning)
+    if (((await this.#checkDue()) || isNew) && isRunning()) await takeSlices(this.#publish(), clock, isRunning)
+  }
+
+  /** Selectors that remain keep their state. */
+  *#apply(configuration: Configuration): Steps<void> {
+    const owners = new Map<string, OwnerChecks>()
+    for (const { owner = [], rules } of configuration.own) {
+      const key = labelsKey(owner)
+      const before = this.#owners.get(key)
+      const checks: OwnerChecks = owners.get(key) ?? { owner, needs: new Map(), watches: new Map() }
+      owners.set(key, checks)
+      for (const { expr } of rules.filter(isChecked)) {
+        const need = before?.needs.get(expr) ?? needOf(readExpression(expr, this.#deps.features).expr)
+        checks.needs.set(expr, need)
+        for (const { matchers } of selectorNeeds(need))
+          checks.watches.set(matchersKey(matchers), before?.watches.get(matchersKey(matchers)) ?? new SelectorWatch(matchers))
+        yield
+      }
+    }
+    const recorders = new Map<string, Set<string>>()
+    for (const { owner = [], rules } of configuration.options.groups) {
+      for (const { kind, name } of rules)
+        if (kind === 'record') recorders.set(name, (recorders.get(name) ?? new Set<string>()).add(labelsKey(owner)))
+      yield
+    }
+    this.#owners = owners
+    this.#recorders = recorders
+    this.#applied = configuration
+  }
+
+  /** Reads one after the other, so that evaluations never queue behind more than one read. @returns whether any selector was due. */
+  async #checkDue(): Promise<boolean> {
+    const { clock, logger, reads, lookbackMs, features } = this.#deps
+    const { signal } = this.#abort
+    const startMs = clock.monotonicMs()
+    // Rounds begin a little late, which must not postpone a check by a whole round
+    const untilMs = startMs + this.#roundMs() / 2
+    const due = [...this.#owners.values()].flatMap(({ owner, watches }) => {
+      const options = { nowMs: clock.nowMs(), lookbackMs, owner, nativeAsClassic: features.nativeAsClassic }
+      const stored = new StoredSeries(reads(signal), options)
+      return [...watches.values()].filter(({ dueMs }) => dueMs <= untilMs).map((watch) => ({ watch, stored }))
+    })
+    let diagnoses = 0
+    for (const { watch, stored } of due.sort((a, b) => a.watch.dueMs - b.watch.dueMs)) {
+      if (signal.aborted || diagnoses === diagnosesPerRoundMax) break
+      try {
+        if (await watch.check(stored, startMs, this.#periodMs())) diagnoses++
+      } catch (thrown) {
+        // Evaluations report the same failures of the storage
+        const level = thrown instanceof PromhiveError || signal.aborted ? 'debug' : 'warn'
+        logger[level]({ err: messageOf(thrown) }, 'Cannot check a selector of a rule')
+      }
+    }
+    return due.length > 0
+  }
+
+  *#publish(): Steps<void> {
+    const series: string[][] = []
+    for (const group of this.#applied?.own ?? [])
+      for (const rule of group.rules) {
+        for (const { vanished } of this.#findings(group, rule)) if (vanished) series.push([groupKey(group), rule.name, vanished.metric])
+        yield
+      }
+    this.#vanished.clear()
+    for (const labels of series) this.#vanished.labels(...labels).set(1)
+  }
+}
+
+function isChecked(rule: RuleOptions): boolean {
+  return rule.kind === 'record' || labelValue(rule.annotations, switchAnnotation) !== 'false'
+}

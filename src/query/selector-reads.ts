@@ -1,0 +1,21 @@
+// Reads series for the checks of rules' selectors (src/rules/selectors/).
+import type { SeriesReads } from '../rules/selectors/stored-series.ts'
+import { Read, type Queryable } from './queryable.ts'
+
+export function selectorReads(queryable: Queryable, signal: AbortSignal): SeriesReads {
+  // A partial response would suggest that a series does not exist
+  const complete = async <T>(work: (read: Read) => Promise<T>): Promise<T> => {
+    const read = new Read(signal)
+    const result = await work(read)
+    read.check({ partialResponse: false })
+    return result
+  }
+  return {
+    labelTexts: (name, selection) => complete((read) => queryable.labelTexts(name, selection, read)),
+    series: (selection) => complete((read) => queryable.series(selection, read)),
+    latest: async (selection) =>
+      (await complete((read) => queryable.latest(selection, read))).flatMap(({ labels, times, values }) =>
+        labels.map((one, i) => ({ labels: one, timeMs: times[i]!, value: values[i]! })),
+      ),
+  }
+}

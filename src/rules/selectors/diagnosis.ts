@@ -1,0 +1,86 @@
+// Finds out why a selector has no series, by leaving out its matchers:
+//
+//   node_md_disks{job="node", state="failed"}  ─▶  node_md_disks{job="node"}  ─▶  node_md_disks
+//   the selector                                   the metric of its targets      the metric
+import type { EmptySelector } from '../../../protocols/bus/status.ts'
+import { suggestionOf } from '../../../protocols/http/similar-names.ts'
+import { isLegacyMetricName, metricNameLabel, quote } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { compileMatchers } from '../../model/matching.ts'
+import { printMatcher } from '../../promql/print.ts'
+import { exactName } from './needs.ts'
+import { renamedNames } from './renamed-names.ts'
+import { precisionMs, type Selector, type StoredSeries } from './stored-series.ts'
+import { expectedSources, type ExpectedSource } from './vanishing.ts'
+
+export type Diagnosis = Readonly<{
+  reason: EmptySelector['reason']
+  message: string
+  /** Null if no sample is stored. */
+  lastSampleMs: number | null
+  sources: readonly ExpectedSource[]
+  /** The diagnosis holds while `empty` has no sample since `sinceMs`, and `current` has series. */
+  premises: Readonly<{ empty: Selector; sinceMs: number; current: Selector | null }>
+}>
+
+const valuesShown = 5
+const valueLengthMax = 100
+
+/** For a selector without a sample within the lookback. */
+export async function diagnose(stored: StoredSeries, selector: Selector): Promise<Diagnosis> {
+  const targetLabels = await stored.targetLabels()
+  const ofTargets = narrowedTo(selector, ({ name }) => name === metricNameLabel || targetLabels.has(name))
+  const metric = narrowedTo(ofTargets, ({ name }) => name === metricNameLabel)
+  // `empty` becomes the widest of the three without series, and `current` the next wider one
+  let empty = selector
+  let current: Selector | null = null
+  for (const wider of [ofTargets, metric]) {
+    if (wider === empty || current !== null) continue
+    if (await stored.isCurrent(wider)) current = wider
+    else empty = wider
+  }
+  const lastOfEmptyMs = await stored.lastSampleMs(empty)
+  const premises = { empty, sinceMs: lastOfEmptyMs === null ? stored.nowMs - stored.lookbackMs : lastOfEmptyMs + precisionMs, current }
+  // Other jobs may have had the same metric for longer
+  const ended = empty === metric ? ofTargets : empty
+  const lastMs = ended === empty || lastOfEmptyMs === null ? lastOfEmptyMs : await stored.lastSampleMs(ended)
+  const sources = lastMs === null ? [] : await expectedSources(stored, ended, lastMs)
+  const found = { lastSampleMs: lastMs ?? lastOfEmptyMs, sources, premises }
+  if (current !== null && sources.length === 0 && (lastMs === null || current === ofTargets))
+    return { ...found, reason: 'labels', message: await mismatchOf(stored, selector, current) }
+  const name = exactName(selector)
+  const suggestion = name === '' || current !== null ? '' : suggestionOf(renamedNames(name, await stored.metricNames()))
+  return found.lastSampleMs === null
+    ? { ...found, reason: 'unknown', message: `There is no series ${selectorText(empty)}, and none is stored.${suggestion}` }
+    : { ...found, reason: 'ended', message: `${selectorText(lastMs === null ? empty : ended)} has ended.${suggestion}` }
+}
+
+export async function stillHolds(stored: StoredSeries, { premises: { empty, sinceMs, current } }: Diagnosis): Promise<boolean> {
+  return !(await stored.hasSamples(empty, sinceMs)) && (current === null || (await stored.isCurrent(current)))
+}
+
+/** Returns the selector itself if no matcher is left out, or if the rest would select everything. */
+function narrowedTo(selector: Selector, isKept: (matcher: Matcher) => boolean): Selector {
+  const kept = selector.filter(isKept)
+  return kept.length < selector.length && compileMatchers(kept).some(({ isEmptyMatch }) => !isEmptyMatch) ? kept : selector
+}
+
+/** Names the matcher that excludes everything. @param current a part of the selector that has series. */
+async function mismatchOf(stored: StoredSeries, selector: Selector, current: Selector): Promise<string> {
+  const suspects = selector.filter((matcher) => !current.includes(matcher))
+  for (const suspect of suspects) {
+    const others = selector.filter((matcher) => matcher !== suspect)
+    if (!(await stored.isCurrent(others))) continue
+    const values = await stored.values(suspect.name, others)
+    const shown = values.slice(0, valuesShown).map((value) => quote(value.slice(0, valueLengthMax)))
+    const had = values.length === 0 ? `no label ${suspect.name}` : `${suspect.name} ${shown.join(', ')}`
+    return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. They have ${had}${values.length > valuesShown ? ' and others' : ''}.`
+  }
+  return `No series of ${selectorText(current)} has ${suspects.map((matcher) => printMatcher(matcher)).join(' and ')}.`
+}
+
+export function selectorText(selector: Selector): string {
+  const name = isLegacyMetricName(exactName(selector)) ? exactName(selector) : ''
+  const texts = selector.filter((one) => one.name !== metricNameLabel || one.kind !== '=' || name === '').map((one) => printMatcher(one))
+  return texts.length === 0 ? name : `${name}{${texts.join(',')}}`
+}

@@ -1,0 +1,61 @@
+// Finds the selectors without whose series an expression has no result.
+import { metricNameLabel } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import type { Binary, Expr, VectorSelector } from '../../promql/ast.ts'
+import { childrenOf } from '../../promql/walk.ts'
+import { msOf } from '../inputs.ts'
+
+/** `reachMs`: how far its offsets and ranges reach into the past. */
+export type SelectorNeed = Readonly<{ kind: 'selector'; matchers: readonly Matcher[]; reachMs: number }>
+export type SeriesNeed = SelectorNeed | Readonly<{ kind: 'all' | 'any'; parts: readonly SeriesNeed[] }>
+
+export const vanishedMetricsName = 'promhive_rule_metric_vanished'
+
+/** These have series only while something is wrong. */
+const usuallyEmpty = new Set(['ALERTS', 'ALERTS_FOR_STATE', vanishedMetricsName])
+const nothing: SeriesNeed = { kind: 'all', parts: [] }
+
+export function needOf(expr: Expr, reachMs = 0): SeriesNeed {
+  switch (expr.kind) {
+    case 'selector':
+      if (expr.at !== null || usuallyEmpty.has(exactName(expr.matchers))) return nothing
+      return { kind: 'selector', matchers: expr.matchers, reachMs: reachMs + msOf(expr.offset) }
+    case 'matrix':
+      return needOf(expr.selector, reachMs + msOf(expr.range))
+    case 'subquery':
+      return expr.at === null ? needOf(expr.expr, reachMs + msOf(expr.range) + msOf(expr.offset)) : nothing
+    case 'binary':
+      return needOfBinary(expr, needOf(expr.left, reachMs), needOf(expr.right, reachMs))
+    case 'call':
+      if (expr.func === 'absent' || expr.func === 'absent_over_time') return nothing
+      if (expr.func === 'info') return needOf(expr.args[0]!, reachMs)
+  }
+  const parts = childrenOf(expr).map((child) => needOf(child, reachMs))
+  return parts.length === 1 ? parts[0]! : { kind: 'all', parts }
+}
+
+function needOfBinary({ op, matching }: Binary, left: SeriesNeed, right: SeriesNeed): SeriesNeed {
+  const isLeftOptional = op === 'or' || (matching?.fillLeft ?? null) !== null
+  const isRightOptional = op === 'or' || op === 'unless' || (matching?.fillRight ?? null) !== null
+  if (isLeftOptional !== isRightOptional) return isLeftOptional ? right : left
+  return { kind: isLeftOptional ? 'any' : 'all', parts: [left, right] }
+}
+
+export function selectorNeeds(need: SeriesNeed): SelectorNeed[] {
+  return need.kind === 'selector' ? [need] : need.parts.flatMap(selectorNeeds)
+}
+
+/** The empty selectors that leave the expression without a result. @param emptyOf gives null for a selector that has series. */
+export function unmet<T>(need: SeriesNeed, emptyOf: (selector: SelectorNeed) => T | null): T[] {
+  if (need.kind === 'selector') {
+    const empty = emptyOf(need)
+    return empty === null ? [] : [empty]
+  }
+  const parts = need.parts.map((part) => unmet(part, emptyOf))
+  return need.kind === 'any' && parts.some(({ length }) => length === 0) ? [] : parts.flat()
+}
+
+/** '' unless the selector names one metric. */
+export function exactName(matchers: VectorSelector['matchers']): string {
+  return matchers.find(({ name, kind }) => name === metricNameLabel && kind === '=')?.value ?? ''
+}

@@ -1,0 +1,18 @@
+import { nearNames } from '../../../protocols/http/similar-names.ts'
+
+const namesMax = 10
+
+/** The names that a metric may have been given: those with nearly its spelling, and then those that only add or omit a few words. */
+export function renamedNames(name: string, names: readonly string[]): string[] {
+  const words = wordsOf(name)
+  const longest = [...words].reduce((a, b) => (b.length > a.length ? b : a), '')
+  const reworded = names.filter((other) => {
+    if (other === name || !other.includes(longest)) return false
+    const others = wordsOf(other)
+    const shared = words.intersection(others).size
+    return shared >= 2 && shared === Math.min(words.size, others.size) && Math.abs(words.size - others.size) <= 2
+  })
+  return [...new Set([...nearNames(name, names), ...reworded])].slice(0, namesMax)
+}
+
+const wordsOf = (name: string): Set<string> => new Set(name.split(/[_.]/))

@@ -1,0 +1,73 @@
+// Follows one selector, which any number of rules may share, and decides when it is checked again.
+import type { EmptySelector } from '../../../protocols/bus/status.ts'
+import { diagnose, selectorText, stillHolds, type Diagnosis } from './diagnosis.ts'
+import type { Selector, StoredSeries } from './stored-series.ts'
+import { lackingSource, type ExpectedSource } from './vanishing.ts'
+
+/** After this time, a diagnosis is made again, because its text may be outdated. */
+const diagnosisAgeMsMax = 3_600_000
+
+/** Times are monotonic. */
+type Emptiness = Readonly<{ sinceMs: number; diagnosis: Diagnosis; expiresMs: number; lacking: ExpectedSource | null }>
+
+export class SelectorWatch {
+  readonly selector: Selector
+  /** The monotonic time of the next check. */
+  dueMs = 0
+  /** Null while the selector has series, and before the first check. */
+  #empty: Emptiness | null = null
+  #failingSinceMs: number | null = null
+
+  constructor(selector: Selector) {
+    this.selector = selector
+  }
+
+  /**
+   * A selector that has just become empty or unreadable is checked again soon, and then ever more rarely, because its series often come
+   * with the next scrape. Rejects as the storage does, and then keeps what it knew. @returns whether it has made a diagnosis.
+   */
+  async check(stored: StoredSeries, monotonicMs: number, periodMs: number): Promise<boolean> {
+    const dueAfter = (sinceMs: number): number => monotonicMs + Math.min(monotonicMs - sinceMs, periodMs)
+    const before = this.#empty?.diagnosis
+    try {
+      this.#empty = await this.#emptiness(stored, monotonicMs)
+    } catch (thrown) {
+      this.dueMs = dueAfter((this.#failingSinceMs ??= monotonicMs))
+      throw thrown
+    }
+    this.#failingSinceMs = null
+    this.dueMs = dueAfter(this.#empty?.sinceMs ?? -Infinity)
+    return this.#empty !== null && this.#empty.diagnosis !== before
+  }
+
+  async #emptiness(stored: StoredSeries, monotonicMs: number): Promise<Emptiness | null> {
+    const known = this.#empty
+    // The evidence for a vanished metric does not expire, because retention may remove the samples
+    const isFresh = known !== null && (monotonicMs < known.expiresMs || known.lacking !== null)
+    if (isFresh && (await stillHolds(stored, known.diagnosis)))
+      return { ...known, lacking: await lackingSource(stored, known.diagnosis.sources) }
+    if (await stored.isCurrent(this.selector)) return null
+    const sinceMs = known?.sinceMs ?? monotonicMs
+    const diagnosis = await diagnose(stored, this.selector)
+    const expiresMs = monotonicMs + Math.min(3 * (monotonicMs - sinceMs), diagnosisAgeMsMax)
+    return { sinceMs, diagnosis, expiresMs, lacking: await lackingSource(stored, diagnosis.sources) }
+  }
+
+  /**
+   * Null if the selector has series, or had some since `readFromMs` that a rule still reads.
+   * @param isRecorded whether a rule records the metric. That rule is reported if its own inputs vanish, and may have no result by design.
+   */
+  finding(readFromMs: number, isRecorded: boolean): EmptySelector | null {
+    if (this.#empty === null) return null
+    const { reason, message, lastSampleMs } = this.#empty.diagnosis
+    const lacking = isRecorded ? null : this.#empty.lacking
+    if (lacking === null && lastSampleMs !== null && lastSampleMs >= readFromMs) return null
+    return {
+      selector: selectorText(this.selector),
+      reason,
+      message,
+      ...(lastSampleMs !== null && { lastSampleMs }),
+      ...(lacking !== null && { vanished: { metric: lacking.metric, job: lacking.job, instance: lacking.instance } }),
+    }
+  }
+}

@@ -1,0 +1,112 @@
+// What the checks of selectors read from the storage. They use its index and single samples, and run no PromQL.
+import { labelPairs, metricNameLabel, type Labels } from '../../model/labels.ts'
+import { equals, type Matcher } from '../../model/matcher.ts'
+import { narrowedSelector } from '../../model/scope.ts'
+import { nativeMatchers } from '../../promql/native-as-classic.ts'
+
+export type Selector = readonly Matcher[]
+/** The series of any of the selectors, in a closed range. `limit` is 0 for all. */
+export type Selection = Readonly<{ matchers: readonly Selector[]; startMs: number; endMs: number; limit: number }>
+export type InstantSample = Readonly<{ labels: Labels; timeMs: number; value: number }>
+
+/** Reads the shards. All methods reject if some samples cannot be read. */
+export interface SeriesReads {
+  /** Label names if `name` is null, or else the values of this label. The range selects whole blocks. */
+  labelTexts(name: string | null, selection: Selection): Promise<readonly string[]>
+  /** The range selects whole chunks, so it is exact for the first and the last sample of a series. */
+  series(selection: Selection): Promise<readonly Labels[]>
+  /** The newest sample of each series, unless that is a staleness marker. */
+  latest(selection: Selection): Promise<readonly InstantSample[]>
+}
+
+export type StoredSeriesOptions = Readonly<{ nowMs: number; lookbackMs: number; owner: Labels; nativeAsClassic: boolean }>
+
+/** How exactly the first and the last sample are searched. */
+export const precisionMs = 1_000
+/** Samples of senders with a fast clock are in the future. */
+const aheadMs = 3_600_000
+
+/** The series that the rules of one owner can read, at one moment. */
+export class StoredSeries {
+  readonly nowMs: number
+  readonly lookbackMs: number
+  readonly #reads: SeriesReads
+  readonly #scope: Selector
+  readonly #nativeAsClassic: boolean
+  #metricNames: Promise<readonly string[]> | undefined
+  #targetLabels: Promise<ReadonlySet<string>> | undefined
+
+  constructor(reads: SeriesReads, { nowMs, lookbackMs, owner, nativeAsClassic }: StoredSeriesOptions) {
+    this.nowMs = nowMs
+    this.lookbackMs = lookbackMs
+    this.#reads = reads
+    this.#scope = Array.from(labelPairs(owner), ([name, value]) => equals(name, value))
+    this.#nativeAsClassic = nativeAsClassic
+  }
+
+  /** The values of a label in the series that had a sample within the lookback, sorted. */
+  async values(name: string, selector: Selector): Promise<string[]> {
+    return [...new Set(await this.#reads.labelTexts(name, this.#selection(selector, this.nowMs - this.lookbackMs)))].sort()
+  }
+
+  /** Whether a series had a sample within the lookback. */
+  async isCurrent(selector: Selector): Promise<boolean> {
+    return (await this.values(metricNameLabel, selector)).length > 0
+  }
+
+  metricNames(): Promise<readonly string[]> {
+    return (this.#metricNames ??= this.values(metricNameLabel, []))
+  }
+
+  /** The names of the labels that come from targets rather than from their metrics. */
+  targetLabels(): Promise<ReadonlySet<string>> {
+    const selection = this.#selection([equals(metricNameLabel, 'up')], this.nowMs - this.lookbackMs)
+    return (this.#targetLabels ??= this.#reads.labelTexts(null, selection).then((names) => new Set([...names, 'job', 'instance'])))
+  }
+
+  async hasSamples(selector: Selector, startMs: number, endMs?: number): Promise<boolean> {
+    return (await this.#reads.series({ ...this.#selection(selector, startMs, endMs), limit: 1 })).length > 0
+  }
+
+  /** Some of the series that had a sample within the lookback before a time. */
+  seriesAt(selector: Selector, timeMs: number, limit: number): Promise<readonly Labels[]> {
+    return this.#reads.series({ ...this.#selection(selector, timeMs - this.lookbackMs, timeMs), limit })
+  }
+
+  /** What an instant query would find. */
+  samplesAt(selector: Selector, timeMs: number): Promise<readonly InstantSample[]> {
+    return this.#reads.latest(this.#selection(selector, timeMs - this.lookbackMs, timeMs))
+  }
+
+  /** The time of the last sample or staleness marker, rounded down; null if there is none. */
+  async lastSampleMs(selector: Selector): Promise<number | null> {
+    if (!(await this.hasSamples(selector, 0))) return null
+    // Going back in growing steps finds a recent end without reading old blocks again
+    let [startMs, endMs] = [this.nowMs - this.lookbackMs, this.nowMs]
+    while (startMs > 0 && !(await this.hasSamples(selector, startMs))) [startMs, endMs] = [startMs - 4 * (endMs - startMs), startMs]
+    return lastWhere(Math.max(startMs, 0), endMs, (timeMs) => this.hasSamples(selector, timeMs))
+  }
+
+  /** The time of the first sample in a range, rounded down. */
+  firstSampleMs(selector: Selector, startMs: number, endMs: number): Promise<number> {
+    return lastWhere(startMs, endMs, async (timeMs) => !(await this.hasSamples(selector, startMs, timeMs)))
+  }
+
+  #selection(selector: Selector, startMs: number, endMs = this.nowMs + aheadMs): Selection {
+    const native = this.#nativeAsClassic ? nativeMatchers(selector) : null
+    const selectors = native === null ? [selector] : [selector, native]
+    const matchers = selectors.map((one) => (this.#scope.length === 0 ? one : narrowedSelector(one, this.#scope)))
+    return { matchers: matchers.filter(({ length }) => length > 0), startMs, endMs, limit: 0 }
+  }
+}
+
+/** Bisects a range for the last multiple of `precisionMs` at which a condition holds. It must hold at the start. */
+async function lastWhere(startMs: number, endMs: number, holds: (timeMs: number) => Promise<boolean>): Promise<number> {
+  let [low, high] = [Math.floor(startMs / precisionMs), Math.ceil(endMs / precisionMs)]
+  while (high - low > 1) {
+    const middle = Math.floor((low + high) / 2)
+    if (await holds(middle * precisionMs)) low = middle
+    else high = middle
+  }
+  return low * precisionMs
+}
