@@ -1,6 +1,6 @@
 // Finds the rules of this node that cannot have a result, because a selector finds nothing (src/rules/selectors/).
 //
-// The checks run beside the evaluations, once in twenty intervals. Counting series in the evaluations was rejected: it would say nothing
+// The checks run beside the evaluations, once in thirty intervals. Counting series in the evaluations was rejected: it would say nothing
 // of the time before a start, and a selector with a long range would hide a vanished metric for as long.
 import type { EmptySelector, RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -30,8 +30,9 @@ export type SelectorChecksDependencies = SelectorSource &
 
 /** An alerting rule is not checked if this annotation is "false". */
 const switchAnnotation = 'promhive_check_selectors'
-const intervalsPerPeriod = 20
-const periodMsRange = [10_000, 600_000] as const
+const intervalsPerPeriod = 30
+const roundsPerPeriod = 15
+const periodMsRange = [15_000, 900_000] as const
 /** Diagnoses take dozens of reads, so further ones wait for the next round. */
 const diagnosesPerRoundMax = 100
 /** The time that discovery needs after a start, before the first scrapes. */
@@ -106,7 +107,7 @@ export class SelectorChecks {
 
   /** A round checks the selectors that are due: new ones, those that have just become empty, and once in a period all others. */
   #roundMs(): number {
-    return this.#periodMs() / 10
+    return this.#periodMs() / roundsPerPeriod
   }
 
   #runAfter(delayMs: number): void {

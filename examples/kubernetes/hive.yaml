@@ -3332,6 +3332,10 @@ data:
         annotations:
           description: The log of {{ $labels.namespace }}/{{ $labels.pod }} says what
             has happened. Please report it as a bug.
+          summary: A part of Promhive has failed and started again.
+        expr: increase(promhive_actor_restarts_total{job="promhive"}[15m]) > 0
+        labels:
+          severity: warning
       - alert: PromhiveRuleMetricVanished
         annotations:
           description: '{{ $labels.rule }} needs {{ $labels.metric }}. /rules says when
@@ -3347,10 +3351,6 @@ data:
           })
         for: 10m
         keep_firing_for: 5m
-        labels:
-          severity: warning
-          summary: A part of Promhive has failed and started again.
-        expr: increase(promhive_actor_restarts_total{job="promhive"}[15m]) > 0
         labels:
           severity: warning
       - alert: PromhiveResourceRejected

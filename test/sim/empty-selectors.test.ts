@@ -8,7 +8,7 @@ import { HiveWorld } from '../../src/simulation/hive-world.ts'
 
 const minuteMs = 60_000
 /** Long enough for the lookback, a period of the checks, and their repetition. */
-const noticeMinutes = 18
+const noticeMinutes = 24
 
 /** Servers that scrape `pages` by host, in the job `j`. A host without a page is down. */
 class Installation {
@@ -144,7 +144,7 @@ describe('a lone server', { timeout: 120_000 }, () => {
     // The last samples are in a block by then
     expect(await site.reported(6 * 60)).toEqual(expected)
     await site.restart()
-    expect(await site.reported(4)).toEqual(expected)
+    expect(await site.reported(5)).toEqual(expected)
     expect(await site.findings()).toMatchObject({ Plain, Downstream: [{ reason: 'ended' }] })
     site.reload(rulesFor('pressure'))
     expect(await site.reported(2)).toEqual([])
@@ -157,7 +157,7 @@ describe('a lone server', { timeout: 120_000 }, () => {
     await site.restart(60)
     expect(await site.reported(8, ever)).toEqual(['Load'])
     site.pages.h = 'load 1\nother 1'
-    await site.pass(11)
+    await site.pass(16)
     expect(await site.findings()).toEqual({})
   })
 
@@ -188,13 +188,23 @@ describe('a lone server', { timeout: 120_000 }, () => {
     expect(Object.keys(await site.findings())).toEqual(['Rule'])
   })
 
+  it('keeps reporting a metric whose samples retention has removed', async () => {
+    const site = new Installation({ h: 'load 1' }, [group({ Rule: 'load' })], { intervalSeconds: 120, retentionMs: 3_600_000 })
+    await site.pass(10)
+    site.pages.h = 'other 1'
+    expect(await site.reported(7 * 60)).toEqual(['Rule'])
+    await site.restart()
+    await site.pass(5)
+    expect(await site.findings()).toMatchObject({ Rule: [{ reason: 'unknown' }] })
+  })
+
   it('does not report a target that comes back', async () => {
     const site = new Installation({ h: 'm 1' }, [group({ Rule: 'm' })])
     await site.pass(5)
     site.pages.h = null
     await site.pass(noticeMinutes)
     site.pages.h = 'm 1'
-    expect(await site.reported(11, ever)).toEqual([])
+    expect(await site.reported(16, ever)).toEqual([])
     expect(await site.findings()).toEqual({})
   })
 
@@ -218,7 +228,7 @@ it('a hive reports a metric after its groups have moved, and none because sample
   const expected = names.map((n) => `Load${n}`)
   await site.pass(2)
   site.pages.h = others
-  expect(await site.reported(7.5)).toEqual(expected)
+  expect(await site.reported(8.5)).toEqual(expected)
   site.world.crash('a')
   expect(await site.reported(0.5)).toEqual(expected)
   site.world.startNode('a')

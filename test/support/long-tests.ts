@@ -44,7 +44,7 @@ export const faultTests = [
   'test/sim/{bucket-full-disk,bucket-losses,bucket-model,bucket-shared,isolation}.test.ts',
   'test/sim/{bucket-checks,bucket-storages-model,deletion-repeats,hive-import-room}.test.ts',
   'test/sim/{hive-alert-moves,hive-traffic,rule-batches}.test.ts',
-  'test/sim/{paging,restart-paging}.test.ts',
+  'test/sim/{empty-selectors,paging,restart-paging}.test.ts',
   'test/e2e/many-senders.test.ts',
   'test/{sim,e2e}/passing-failures.test.ts',
   'test/e2e/no-access.test.ts',

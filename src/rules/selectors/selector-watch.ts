@@ -5,7 +5,9 @@ import type { Selector, StoredSeries } from './stored-series.ts'
 import { lackingSource, type ExpectedSource } from './vanishing.ts'
 
 /** After this time, a diagnosis is made again, because its text may be outdated. */
-const diagnosisAgeMsMax = 3_600_000
+const diagnosisAgeMsMax = 3 * 3_600_000
+/** The wait for the next check, as a multiple of the time for which a selector has been empty or unreadable. */
+const backoff = 3
 
 /** Times are monotonic. */
 type Emptiness = Readonly<{ sinceMs: number; diagnosis: Diagnosis; expiresMs: number; lacking: ExpectedSource | null }>
@@ -27,7 +29,7 @@ export class SelectorWatch {
    * with the next scrape. Rejects as the storage does, and then keeps what it knew. @returns whether it has made a diagnosis.
    */
   async check(stored: StoredSeries, monotonicMs: number, periodMs: number): Promise<boolean> {
-    const dueAfter = (sinceMs: number): number => monotonicMs + Math.min(monotonicMs - sinceMs, periodMs)
+    const dueAfter = (sinceMs: number): number => monotonicMs + Math.min(backoff * (monotonicMs - sinceMs), periodMs)
     const before = this.#empty?.diagnosis
     try {
       this.#empty = await this.#emptiness(stored, monotonicMs)
@@ -49,7 +51,9 @@ export class SelectorWatch {
     if (await stored.isCurrent(this.selector)) return null
     const sinceMs = known?.sinceMs ?? monotonicMs
     const diagnosis = await diagnose(stored, this.selector)
-    const expiresMs = monotonicMs + Math.min(3 * (monotonicMs - sinceMs), diagnosisAgeMsMax)
+    // Whether a metric has a new name shows only when its targets have been scraped again
+    const validMs = diagnosis.reason === 'ended' ? backoff * (monotonicMs - sinceMs) : Infinity
+    const expiresMs = monotonicMs + Math.min(validMs, diagnosisAgeMsMax)
     return { sinceMs, diagnosis, expiresMs, lacking: await lackingSource(stored, diagnosis.sources) }
   }
 

@@ -103,8 +103,8 @@ it.each(['shop', '{{ 1 }}'])('a group of the tenant %s reads, writes and restore
   expect(appender.lines).toEqual(Array(3).fill(expect.stringContaining(`team="${tenant}"`)))
 })
 
-it('shows a tenant only errors that cannot quote others', async () => {
-  const failing = [{ kind: 'recording', labels: ['team', 'shop'], lastError: 'secret' }]
+it('shows a tenant only errors and empty selectors that cannot quote others', async () => {
+  const failing = [{ kind: 'recording', labels: ['team', 'shop'], lastError: 'secret', emptySelectors: ['secret'] }]
   const refused = (by) => ({ lastError: causeText({ by, value: 'shop', seriesMax: 1, source: { metric: 'secret', share: 1, label: '' } }) })
   const backend = {
     queries: {},
@@ -114,6 +114,7 @@ it('shows a tenant only errors that cannot quote others', async () => {
   }
   const { rules: own, targets } = scopedBackend(backend, new Scope([equals('team', 'shop')]))
   expect((await own.groups()).map((group) => group.rules[0].lastError)).toEqual([expect.stringContaining('hidden'), 'secret'])
+  expect((await own.groups()).map((group) => group.rules[0].emptySelectors)).toEqual([undefined, ['secret']])
   expect((await targets.active({})).map(({ lastError }) => lastError.includes('secret'))).toEqual([false, false, false, true])
 })
 
