@@ -97,6 +97,5 @@ it.runIf(BENCH)('checks of selectors take at most 2 % of the CPU time', { timeou
   checks.stop()
   world.end()
   expect(requests).toBeGreaterThan(500)
-  // The first hour includes the start of the checks, while the server's own start is not measured
-  expect(shares.reduce((sum, share) => sum + share) / shares.length).toBeLessThan(0.02)
+  expect(Math.max(...shares)).toBeLessThan(0.02)
 })

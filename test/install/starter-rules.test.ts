@@ -57,3 +57,21 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
     expect(status, stdout + stderr).toBe(0)
   }
 })
+
+it('the alert for a vanished metric names it and its rule, and outlasts a restart', () => {
+  const { path, remove } = temporaryDirectory()
+  onTestFinished(remove)
+  writeFileSync(join(path, 'machines.yml'), machineRules({ diskPercent: 90, downAfterMs: 300_000 }, 'promhive tool backtest'))
+  const input_series = [
+    { series: 'promhive_rule_metric_vanished{rule_group="f;g", rule="Busy", metric="load"}', values: '1+0x15 stale _x2 1+0x5' },
+  ]
+  const summary = 'load has vanished, so the rule Busy has no result: the page Rules says more'
+  const exp_alerts = [{ exp_labels: { rule: 'Busy', metric: 'load', severity: 'warning' }, exp_annotations: { summary } }]
+  const alert_rule_test = ['11m', '18m', '20m'].map((eval_time) => ({ eval_time, alertname: 'MetricVanished', exp_alerts }))
+  writeFileSync(
+    join(path, 'test.yml'),
+    JSON.stringify({ rule_files: ['machines.yml'], tests: [{ interval: '1m', input_series, alert_rule_test }] }),
+  )
+  const { status, stdout, stderr } = spawnSync(node, [program, 'tool', 'test', 'rules', 'test.yml'], { cwd: path, encoding: 'utf8' })
+  expect(status, stdout + stderr).toBe(0)
+})

@@ -116,10 +116,10 @@ describe('a lone server', { timeout: 120_000 }, () => {
     const findings = await site.findings()
     const texts = Object.entries(findings).flatMap(([name, empty]) => empty.map(({ reason, message }) => `${name} ${reason}: ${message}`))
     expect(texts).toEqual([
-      'Misspelt unknown: There is no series load_averege, and none is stored. Did you mean load_average?',
+      'Misspelt unknown: The storage has no series load_averege. Did you mean load_average?',
       'Labels labels: state="failed" excludes every series of disks{job="j"}. They have state "active", "spare".',
       'Job labels: job="other" excludes every series of disks. They have job "j".',
-      'Both unknown: There is no series nothing, and none is stored.',
+      'Both unknown: The storage has no series nothing.',
       'Both labels: No series of disks has a="b" and c="d".',
       'Ended ended: batch_running has ended.',
     ])
@@ -188,6 +188,14 @@ describe('a lone server', { timeout: 120_000 }, () => {
     expect(Object.keys(await site.findings())).toEqual(['Rule'])
   })
 
+  it('suggests the new name, and none that the target had before', async () => {
+    const site = new Installation({ h: 'free_bytes 1\ntree_bytes 1' }, [group({ Rule: 'free_bytes' })])
+    await site.pass(5)
+    site.pages.h = 'disk_free_bytes 1\ntree_bytes 1'
+    await site.pass(noticeMinutes)
+    expect(await site.findings()).toMatchObject({ Rule: [{ message: 'free_bytes has ended. Did you mean disk_free_bytes?' }] })
+  })
+
   it('keeps reporting a metric whose samples retention has removed', async () => {
     const site = new Installation({ h: 'load 1' }, [group({ Rule: 'load' })], { intervalSeconds: 120, retentionMs: 3_600_000 })
     await site.pass(10)
@@ -213,8 +221,8 @@ describe('a lone server', { timeout: 120_000 }, () => {
     const site = new Installation({ h: 'shared{customer="own"} 1', other: 'secret_metric 1\nshared{customer="secret"} 1' }, [rules])
     await site.pass(3)
     expect(Object.values(await site.findings()).map(([{ message }]) => message)).toEqual([
-      'There is no series secret_metrik, and none is stored.',
-      'There is no series secret_metric, and none is stored.',
+      'The storage has no series secret_metrik.',
+      'The storage has no series secret_metric.',
       'customer="x" excludes every series of shared. They have customer "own".',
     ])
   })

@@ -48,11 +48,13 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   const found = { lastSampleMs: lastMs ?? lastOfEmptyMs, sources, premises }
   if (current !== null && sources.length === 0 && (lastMs === null || current === ofTargets))
     return { ...found, reason: 'labels', message: await mismatchOf(stored, selector, current) }
+  if (found.lastSampleMs !== null) {
+    const suggestion = suggestionOf(sources[0]?.newNames ?? [])
+    return { ...found, reason: 'ended', message: `${selectorText(lastMs === null ? empty : ended)} has ended.${suggestion}` }
+  }
   const name = exactName(selector)
-  const suggestion = name === '' || current !== null ? '' : suggestionOf(renamedNames(name, await stored.metricNames()))
-  return found.lastSampleMs === null
-    ? { ...found, reason: 'unknown', message: `There is no series ${selectorText(empty)}, and none is stored.${suggestion}` }
-    : { ...found, reason: 'ended', message: `${selectorText(lastMs === null ? empty : ended)} has ended.${suggestion}` }
+  const suggestion = name === '' ? '' : suggestionOf(renamedNames(name, await stored.metricNames()))
+  return { ...found, reason: 'unknown', message: `The storage has no series ${selectorText(empty)}.${suggestion}` }
 }
 
 export async function stillHolds(stored: StoredSeries, { premises: { empty, sinceMs, current } }: Diagnosis): Promise<boolean> {

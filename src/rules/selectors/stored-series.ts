@@ -1,4 +1,5 @@
 // What the checks of selectors read from the storage. They use its index and single samples, and run no PromQL.
+import { onFirstUse } from '../../base/first-use.ts'
 import { labelPairs, metricNameLabel, type Labels } from '../../model/labels.ts'
 import { equals, type Matcher } from '../../model/matcher.ts'
 import { narrowedSelector } from '../../model/scope.ts'
@@ -33,8 +34,12 @@ export class StoredSeries {
   readonly #reads: SeriesReads
   readonly #scope: Selector
   readonly #nativeAsClassic: boolean
-  #metricNames: Promise<readonly string[]> | undefined
-  #targetLabels: Promise<ReadonlySet<string>> | undefined
+  readonly metricNames = onFirstUse(() => this.values(metricNameLabel, []))
+  /** The names of the labels that come from targets rather than from their metrics. */
+  readonly targetLabels = onFirstUse(async () => {
+    const selection = this.#selection([equals(metricNameLabel, 'up')], this.nowMs - this.lookbackMs)
+    return new Set([...(await this.#reads.labelTexts(null, selection)), 'job', 'instance'])
+  })
 
   constructor(reads: SeriesReads, { nowMs, lookbackMs, owner, nativeAsClassic }: StoredSeriesOptions) {
     this.nowMs = nowMs
@@ -52,16 +57,6 @@ export class StoredSeries {
   /** Whether a series had a sample within the lookback. */
   async isCurrent(selector: Selector): Promise<boolean> {
     return (await this.values(metricNameLabel, selector)).length > 0
-  }
-
-  metricNames(): Promise<readonly string[]> {
-    return (this.#metricNames ??= this.values(metricNameLabel, []))
-  }
-
-  /** The names of the labels that come from targets rather than from their metrics. */
-  targetLabels(): Promise<ReadonlySet<string>> {
-    const selection = this.#selection([equals(metricNameLabel, 'up')], this.nowMs - this.lookbackMs)
-    return (this.#targetLabels ??= this.#reads.labelTexts(null, selection).then((names) => new Set([...names, 'job', 'instance'])))
   }
 
   async hasSamples(selector: Selector, startMs: number, endMs?: number): Promise<boolean> {

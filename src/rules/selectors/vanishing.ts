@@ -11,8 +11,8 @@ import { exactName } from './needs.ts'
 import { renamedNames } from './renamed-names.ts'
 import { precisionMs, type InstantSample, type Selector, type StoredSeries } from './stored-series.ts'
 
-/** A target that should expose a metric, and whose scrapes from `sinceMs` on show whether it does. */
-export type ExpectedSource = Readonly<{ job: string; instance: string; metric: string; sinceMs: number }>
+/** A target that should expose a metric, and whose scrapes from `sinceMs` on show whether it does. It has `newNames` instead. */
+export type ExpectedSource = Readonly<{ job: string; instance: string; metric: string; sinceMs: number; newNames: readonly string[] }>
 
 const hourMs = 3_600_000
 const weekMs = 7 * 24 * hourMs
@@ -58,9 +58,10 @@ async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<Expec
   const isScrapeTime = last.some(({ timeMs }) => scrapes.some((scrape) => scrape.timeMs === timeMs))
   const sinceMs = lastMs + (isScrapeTime ? precisionMs : hourMs)
   const firstMs = await stored.firstSampleMs([...named('up'), ...targets], lastMs - weekMs, lastMs)
-  const renaming = await renamingInstances(stored, ending, firstMs)
+  const newNames = await newNamesOf(stored, ending)
+  const renaming = newNames.length === 0 ? [] : await renamingInstances(stored, ending, newNames, firstMs)
   const expected = renaming.length > 0 ? renaming : await steadyInstances(stored, ending, firstMs)
-  return expected.map((instance) => ({ job, instance, metric, sinceMs }))
+  return expected.map((instance) => ({ job, instance, metric, sinceMs, newNames }))
 }
 
 /** The former targets that had the metric whenever they were up. */
@@ -79,18 +80,22 @@ async function steadyInstances(stored: StoredSeries, { metric, job, instances, l
   return steady
 }
 
-/** The former and the new targets of the job that have a similar metric, which the former ones lacked. */
-async function renamingInstances(stored: StoredSeries, { metric, job, instances, lastMs }: Ending, firstMs: number): Promise<string[]> {
-  const ofJob = equals('job', job)
-  const similar = renamedNames(metric, await stored.values(metricNameLabel, [ofJob]))
+/** The job's current metrics with a similar name that the former targets lacked. */
+async function newNamesOf(stored: StoredSeries, { metric, job, instances, lastMs }: Ending): Promise<string[]> {
+  const similar = renamedNames(metric, await stored.values(metricNameLabel, [equals('job', job)]))
   if (similar.length === 0) return []
   const before = await stored.samplesAt([matcherOfValues(metricNameLabel, similar), ...ofTargets(job, instances)], lastMs - 1)
-  const added = similar.filter((name) => !before.some(({ labels }) => metricName(labels) === name))
-  if (added.length === 0) return []
+  return similar.filter((name) => !before.some(({ labels }) => metricName(labels) === name))
+}
+
+/** The former and the new targets of the job that have one of the new names. */
+async function renamingInstances(stored: StoredSeries, ending: Ending, newNames: readonly string[], firstMs: number): Promise<string[]> {
+  const { job, instances, lastMs } = ending
+  const ofJob = equals('job', job)
   // During a rollout, new targets run beside the former ones
   const beforeRolloutMs = Math.floor(Math.max(lastMs - hourMs, (firstMs + lastMs) / 2))
   const older = new Set((await stored.samplesAt([...named('up'), ofJob], beforeRolloutMs)).map(instanceOf))
-  const exposing = await stored.values('instance', [matcherOfValues(metricNameLabel, added), ofJob])
+  const exposing = await stored.values('instance', [matcherOfValues(metricNameLabel, newNames), ofJob])
   return exposing.filter((instance) => instances.includes(instance) || !older.has(instance)).slice(0, examinedMax.instances)
 }
 

@@ -38,7 +38,7 @@ it.each([
   ['http_requests_total', ['http_request_total', 'http_server_requests_total']],
   ['up', []],
 ])('%s may have become %j', (name, expected) => {
-  const names = ['http_server_requests_total', 'http_request_total', 'http_responses_total', 'node_cpu_seconds_total', 'node_up', 'up']
+  const names = ['http_server_requests_total', 'http_request_total', 'http_responses_total', 'node_cpu_seconds_total', 'exporter_up', 'up']
   expect(renamedNames(name, names)).toEqual(expected)
 })
 
