@@ -31,7 +31,7 @@ it.runIf(BENCH)('checks of selectors take at most 2 % of the CPU time', { timeou
     scrape_configs: [{ job_name: 'cluster', honor_labels: true, static_configs }],
   }
   const configuration = configurationOf({ ...files, '/prometheus.yml': JSON.stringify(main) })
-  const names = [...'abcde'].slice(0, Number(NODES))
+  const names = ['a', 'b', 'c', 'd', 'e'].slice(0, Number(NODES))
   const storage = { samplesPerChunk: 120 }
   const world = new HiveWorld(seededRng(1), {
     shards: names.length === 1 ? 1 : 4,
