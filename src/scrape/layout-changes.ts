@@ -163,7 +163,7 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
       continue
     }
     const handle = direct === null ? known.appender.open(labels!) : known.appender.openBytes(direct)
-    scan.opened.push(handle)
+    scan.noteOpened(handle)
     if (known.counted.length === 0 || !hasHash(known.counted, hash)) scan.added++
     scan.take(batch, handle, reader, own)
     after.push(view, from, to, handle, flag.sample | trackedFlag)

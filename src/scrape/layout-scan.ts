@@ -28,6 +28,8 @@ export class LayoutScan {
   /** The handles of new series, and of those that have ended. */
   readonly opened: SeriesHandle[] = []
   readonly vanished: SeriesHandle[] = []
+  /** The entry of the new layout that follows the last opened series. Later new lines are beyond the sample limit. */
+  openedEnd = 0
   scraped = 0
   kept = 0
   added = 0
@@ -44,6 +46,12 @@ export class LayoutScan {
     this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.byteLength)
     this.end = dialect === 'text' ? this.bytes.length : body.length
     this.#latestMs = nowMs + aheadMsMax
+  }
+
+  /** For a new series, whose line becomes the next entry of the new layout. */
+  noteOpened(handle: SeriesHandle): void {
+    this.opened.push(handle)
+    this.openedEnd = this.scratch.after.count + 1
   }
 
   take(batch: BatchBuilder, handle: SeriesHandle, reader: LineReader, own: boolean): void {

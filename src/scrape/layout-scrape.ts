@@ -71,7 +71,7 @@ export class LayoutScrape implements SeriesCache {
         this.#failedMetadata = metadataLines(scratch.after)
         if (this.#layout.count === 0) this.#layoutDialect = dialect
       }
-      if (scan.added > 0) this.#counted = mergeHashes(this.#counted, scratch.fresh.hashes())
+      if (scan.added > 0) this.#counted = mergeHashes(this.#counted, scratch.fresh.hashesBefore(scan.openedEnd))
       throw thrown
     } finally {
       // Also if the target is removed between two steps

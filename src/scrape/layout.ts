@@ -282,12 +282,15 @@ export class PrefixIndex {
     }
   }
 
-  /** The hashes of all entries, in no particular order. */
-  hashes(): Uint32Array {
+  /** The hashes of the entries before `end`, in no particular order. */
+  hashesBefore(end: number): Uint32Array {
     const out = new Uint32Array(this.#used)
     let n = 0
-    for (let slot = 0; slot <= this.#mask; slot++) if (this.#slots[slot]! > 0) out[n++] = this.#hashes[slot]!
-    return out
+    for (let slot = 0; slot <= this.#mask; slot++) {
+      const k = this.#slots[slot]! - 1
+      if (k >= 0 && k < end) out[n++] = this.#hashes[slot]!
+    }
+    return out.slice(0, n)
   }
 
   add(hash: number, k: number): void {

@@ -181,6 +181,12 @@ describe.each(['layout', 'keyed'] as const)('%s', (kind) => {
     expect(added('a 1\n') + added('a 1\nd 1\n')).toBe(1)
   })
 
+  it('counts series beyond the sample limit as added once they are within it', () => {
+    const side = new Side(kind, { sampleLimit: 2 })
+    const added = (body: string): number => side.scrape(body, 1000).counts.added
+    expect([added('a 1\nb 1\nc 1\nd 1\n'), added('a 1\nc 1\nd 1\n'), added('b 1\nd 1\n')]).toEqual([2, 1, 1])
+  })
+
   it('one series with labels beyond the limits does not cost the others', () => {
     const side = new Side(kind)
     const long = (bytes: number): string => `long{x="${'y'.repeat(bytes)}"} 1\n`
