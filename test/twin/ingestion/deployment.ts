@@ -6,7 +6,8 @@ import { freePort, Process, temporaryDirectory, until } from '../../support/proc
 import { node, program, Server } from '../../support/server.ts'
 import { isVersion3, referenceProgram } from '../reference.ts'
 import { post } from '../shapes.ts'
-import { ifVersion3, times, type Settings } from './draws.ts'
+import { ifVersion3, type Settings } from './draws.ts'
+import { times } from './facts.ts'
 
 export type Make = 'prometheus' | 'promhive' | 'hive'
 

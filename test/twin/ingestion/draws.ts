@@ -1,9 +1,7 @@
 // What all generators of a run share: its settings, its random numbers, and edge values.
 import { seededRng, type Rng } from '../../../src/base/rng.ts'
 import { isVersion3 } from '../reference.ts'
-
-export const minute = 60_000
-export const tickMs = 20
+import { minute, tickMs, times } from './facts.ts'
 
 export type Settings = Readonly<{
   seed: number
@@ -11,6 +9,8 @@ export type Settings = Readonly<{
   /** Number of sequences of each kind of request. */
   sequences: number
   isAgent: boolean
+  /** Of the reference and the receiver. */
+  isVersion3: boolean
   features: readonly string[]
   windowMinutes: number
   /** The version of remote write towards the receiver. */
@@ -61,7 +61,6 @@ export class Draws {
   }
 }
 
-export const times = <T>(length: number, make: (index: number) => T): T[] => Array.from({ length }, (_, i) => make(i))
 export const ifVersion3 = <T>(...all: T[]): T[] => (isVersion3 ? all : [])
 export const deltasOf = (counts: readonly number[]): number[] => counts.map((count, i) => count - (counts[i - 1] ?? 0))
 
@@ -78,6 +77,7 @@ export function drawSettings(seed: number, given: Pick<Settings, 'jobs' | 'seque
   return {
     seed,
     ...given,
+    isVersion3,
     features: ['exemplar-storage', ...[...optional, 'extra-scrape-metrics'].filter(() => chance(0.45)).flatMap((one) => one.split(','))],
     // With a window, Prometheus 2.42 and its agent put the markers of a reload between the samples
     windowMinutes: isVersion3 && !given.isAgent ? [0, 30, 180][seed % 3] : 0,

@@ -9,7 +9,7 @@ import { parseMetricSelector } from '../../../src/promql/parse/parse.ts'
 import type { Server } from '../../support/server.ts'
 import { isVersion3 } from '../reference.ts'
 import { decoded } from '../requests.ts'
-import { times } from './draws.ts'
+import { times } from './facts.ts'
 
 export type Held = Readonly<{ labels: Readonly<Record<string, string>>; points: readonly (readonly [timeMs: number, value: string])[] }>
 

@@ -2,11 +2,8 @@
 import { protoTypes, type ProtoFamily, type ProtoMetric } from '../../support/metric-family.ts'
 import { isVersion3 } from '../reference.ts'
 import { bodyOf, contentTypes, type Format } from './bodies.ts'
-import { deltasOf, ifVersion3, minute, times, type Draws } from './draws.ts'
-
-/** These two steps are repeated until all targets have reached them. Step 0 is an empty response. */
-export const reloadStep = 7
-export const lastStep = 12
+import { deltasOf, ifVersion3, type Draws } from './draws.ts'
+import { lastStep, minute, reloadStep, times } from './facts.ts'
 
 export type Step = Readonly<{
   format: Format

@@ -6,7 +6,8 @@ import { attributes, cumulative, delta, nanos, requestOf } from '../../support/o
 import { compressed, encodeV1, encodeV2 } from '../../support/remote-write.ts'
 import { isVersion3 } from '../reference.ts'
 import { bodyOf, contentTypes } from './bodies.ts'
-import { deltasOf, ifVersion3, tickMs, times, type Draws } from './draws.ts'
+import { deltasOf, ifVersion3, type Draws } from './draws.ts'
+import { marker, tickMs, times } from './facts.ts'
 import { Family } from './jobs.ts'
 
 /** `content` is what the body says, for reports and excuses. */
@@ -14,9 +15,6 @@ export type Request = Readonly<{ method: string; path: string; headers: Record<s
 export type Sequence = Readonly<{ name: string; requests: readonly Request[] }>
 
 export const sequenceLength = 8
-
-/** Stands for a staleness marker until the request is encoded, because an array of numbers does not always keep the bits of a NaN. */
-const marker = -999.999
 
 function withStaleMarkers(message: Uint8Array): Uint8Array {
   const [bytes, wanted] = [Buffer.from(message), Buffer.from(Float64Array.of(marker).buffer)]

@@ -5,14 +5,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '../../support/processes.ts'
 import type { Server } from '../../support/server.ts'
 import { Deployment, type Make } from './deployment.ts'
-import { Draws, tickMs, times, type Settings } from './draws.ts'
+import { Draws, type Settings } from './draws.ts'
+import { keyOf, lastStep, printTime, reloadStep, tickMs, times, type Fact } from './facts.ts'
 import { exemplarsOf, samplesOf, type Held } from './holdings.ts'
-import { drawJob, lastStep, reloadStep, type Job } from './jobs.ts'
+import { drawJob, type Job } from './jobs.ts'
 import { drawSequences, sequenceLength, type Sequence } from './requests.ts'
 import { fenceSeries, Targets } from './targets.ts'
 
-/** `at` is `#‹step›` for a scrape or request, and `@‹ms after the start of the run›` for a drawn timestamp. */
-export type Fact = Readonly<{ job: string; view: string; subject: string; at: string; value: string }>
 export type Observed = Readonly<{
   isReference: boolean
   baseMs: number
@@ -31,8 +30,6 @@ export type Observed = Readonly<{
 const earlyMsMax = 5
 /** After this time, Promhive acknowledges a durable write without knowing whether samples were refused. */
 const ackWaitMs = 5000
-
-export const keyOf = ({ job, view, subject, at }: Omit<Fact, 'value'>): string => `${job} ${view} ${subject} ${at}`
 
 export async function observe(make: Make, settings: Settings, intervalMs: number): Promise<Observed> {
   const deployment = new Deployment(make, settings)
@@ -236,7 +233,7 @@ class Run {
     const scrapes = this.#scrapes.get(job)
     const subject = name + JSON.stringify(labels)
     for (const [timeMs, held] of /^scrape_\w+_seconds$/.test(name) ? [] : points) {
-      let at = Math.abs(timeMs) < baseMs / 2 ? `@epoch+${timeMs}` : `@${timeMs - baseMs}`
+      let at = printTime(timeMs, baseMs)
       if (scrapes !== undefined && (timeMs >= baseMs || /^(up|scrape_)/.test(name)) && timeMs <= Date.now()) {
         // The zero of a synthesized reset is a millisecond before its scrape
         const scrape = scrapes.findLast((one) => one.timeMs <= timeMs + 1)

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { until } from '../../support/processes.ts'
 import { contentTypes } from './bodies.ts'
-import { times } from './draws.ts'
+import { times } from './facts.ts'
 import type { Job } from './jobs.ts'
 
 /** Enough series that each shard has one. Whoever has them all also has everything that was written earlier. */
