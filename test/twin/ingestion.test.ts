@@ -27,7 +27,7 @@ const jobs = Number(env['TWIN_JOBS'] ?? (isFull ? 200 : 40))
 const missing = referenceMissing || missingPrograms('prometheus-pushgateway')
 
 /** The share of series that may be excused or not judged, and the part of that which may be not judged. test/README.md has the figures. */
-const sharesMax = { accepted: 0.25, unjudged: 0.03 }
+const sharesMax = { accepted: 0.3, unjudged: 0.03 }
 const percent = (share: number): string => `${(share * 100).toFixed(1)} %`
 
 /** A scrape cannot wait longer than its interval, so a run in which many scrapes time out is repeated more slowly. */

@@ -39,15 +39,17 @@ const counter = family('m0_total', protoTypes.counter)
 const timed = (value: number, ms: number) => ({ value, timeMs: baseMs + ms })
 const exemplar = (ms?: number, trace = 't') => ({ labels: { trace }, value: 5, timeMs: ms && baseMs + ms })
 const exemplarText = '5{"trace":"t"}'
-const histogram = (last: object, native: object, more: object = {}) =>
-  family('m0', protoTypes.histogram)({
-    histogram: { count: 5, sum: 9, buckets: [{ upperBound: 0.5, count: 2 }, { upperBound: Infinity, count: 5, ...last }], ...native },
-    ...more,
-  }) // prettier-ignore
+function histogram(last: object, native: object) {
+  const classic = [
+    { upperBound: 0.5, count: 2 },
+    { upperBound: Infinity, count: 5, ...last },
+  ]
+  return family('m0', protoTypes.histogram)({ histogram: { count: 5, sum: 9, buckets: classic, ...native } })
+}
 const protobuf = (step) => ({ ...step, format: 'protobuf' })
 const broken = (step) => ({ ...step, fault: 'broken' })
 const buckets = { schema: 3, zeroCount: 0, zeroThreshold: 2 ** -128, positiveSpans: [[0, 1]], positiveDeltas: [5] }
-const native = (last = {}, more = {}) => protobuf(histogram(last, buckets, more))
+const native = (last = {}) => protobuf(histogram(last, buckets))
 /** Steps that end with the one of the reload. */
 const untilReload = (...steps) => [...Array(7 - steps.length).fill(null), ...steps]
 
@@ -81,9 +83,6 @@ const scrapeRows: Row[] = [
     settings: agent, steps: [gauge(timed(4, -45 * minute))] },
   { reason: 'in remote write 2, a Prometheus agent sends scraped', fact: `forwarded exemplars: ${total} #1`, values: ['', exemplarText],
     settings: agent, steps: [counter({ value: 1, exemplar: exemplar() })] },
-  { reason: 'the start zeros that a Prometheus agent scrapes', fact: `forwarded: ${m0} @-2000`,
-    values: ['{0;0;0;0;0.0;;;}', '{0;0;3;0;2.9e-39;;;}'],
-    settings: { ...agent, features: [zeros] }, steps: [native({}, { startMs: baseMs - 2000 })] },
   { reason: 'with st-synthesis, Prometheus does not end a series whose only samples', fact: `stored: ${total} #3`, values: ['', 'stale'],
     settings: { features: [synthesis] }, steps: [counter({ value: 1 }), counter({ value: 3, exemplar: exemplar(-1500, 'x'.repeat(124)) })] },
   { reason: 'with st-synthesis, Prometheus does not end a series whose only sample had', fact: `stored: ${total} #3`, values: ['', 'stale'],

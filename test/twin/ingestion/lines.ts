@@ -50,7 +50,7 @@ export function linesOf(step: Step, options, settings: Settings): Line[] {
         const labels = { ...exposed, ...described }
         const isDecoded = format === 'protobuf' || typeof value !== 'number'
         return {
-          key: JSON.stringify(isDecoded ? Object.entries(labels).sort() : exposed),
+          key: JSON.stringify(isDecoded ? byName(Object.entries(labels)) : exposed),
           family,
           labels,
           value,
@@ -85,6 +85,7 @@ export function linesOf(step: Step, options, settings: Settings): Line[] {
   )
 }
 
+const byName = (pairs: [string, string][]): [string, string][] => pairs.sort(([a], [b]) => (a < b ? -1 : 1))
 const printBound = (bound: number): string => (bound === Infinity ? '+Inf' : Number.isInteger(bound) ? bound.toFixed(1) : String(bound))
 const printBuckets = (buckets: Iterable<[number, number]>): string =>
   [...buckets].flatMap(([index, count]) => (count === 0 ? [] : `${index}:${count}`)).join()
@@ -137,6 +138,5 @@ export function storedLabels({ labels: exposed }: Line, options): Labels | null 
       if (action === 'labelmap') labels[rule.replacement.replace('$1', name)] = labels[name]
     }
   }
-  const pairs = Object.entries(labels).filter(([, value]) => value !== '')
-  return Object.fromEntries(pairs.sort(([a], [b]) => (a < b ? -1 : 1)))
+  return Object.fromEntries(byName(Object.entries(labels).filter(([, value]) => value !== '')))
 }

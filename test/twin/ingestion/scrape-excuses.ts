@@ -140,8 +140,6 @@ export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
     c.settings.isAgent && isOnlyOurs(c) && isDrawnTime(c) && timeOf(c) < c.baseMs - minute,
   'in remote write 2, a Prometheus agent sends scraped exemplars without a sample, which its own receiver refuses': (c) =>
     c.settings.isAgent && c.settings.forwarding === 2 && isOnlyOurs(c) && isExemplar(c),
-  'the start zeros that a Prometheus agent scrapes have other, equally empty buckets': (c) =>
-    c.settings.isAgent && isDrawnTime(c) && c.expected.startsWith('{0;0;') && /^(\{0;0;|$)/.test(c.model()),
   'with st-synthesis, Prometheus does not end a series whose only samples had too long an exemplar': (c) =>
     has(c, 'st-synthesis') && isExposed(c) && isMarker(c) && JSON.stringify(metricsAt(c, stepOf(c) - 1)).includes('x'.repeat(124)),
   // Source: prometheus scrape/scrape_append_v2.go (updateRef is skipped after any error)
