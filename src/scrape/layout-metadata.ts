@@ -35,10 +35,13 @@ export function metadataLines(layout: FlatLayout): Uint8Array {
   return lines
 }
 
+/** The result of `metadataLines`, and the format of the response that it is from. */
+export type MetadataLines = Readonly<{ bytes: Uint8Array; dialect: Dialect }>
+
 /** @param newer lines that replace those of the layout. */
-export function readMetadata(layout: Layout, newer: Uint8Array, dialect: Dialect): readonly FamilyMetadata[] {
+export function readMetadata(layout: Layout, dialect: Dialect, newer: MetadataLines | null): readonly FamilyMetadata[] {
   const families = new Map<string, { family: string; type: MetricType; help: string; unit: string }>()
-  const reader = lineReaderFor(dialect)
+  let reader = lineReaderFor(dialect)
   const take = (kind: number): void => {
     if (kind !== entry.type && kind !== entry.help && kind !== entry.unit) return
     const family = readFamily(reader)
@@ -52,8 +55,11 @@ export function readMetadata(layout: Layout, newer: Uint8Array, dialect: Dialect
     reader.open(line, line.length)
     take(reader.next())
   })
-  reader.open(newer, newer.length)
-  for (let kind = reader.next(); kind !== entry.end && kind !== entry.problem; kind = reader.next()) take(kind)
+  if (newer !== null) {
+    reader = lineReaderFor(newer.dialect)
+    reader.open(newer.bytes, newer.bytes.length)
+    for (let kind = reader.next(); kind !== entry.end && kind !== entry.problem; kind = reader.next()) take(kind)
+  }
   return [...families.values()]
 }
 

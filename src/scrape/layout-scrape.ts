@@ -15,7 +15,7 @@ import { emptyLayout, type Layout } from './layout.ts'
 import { aligned, readAligned } from './layout-aligned.ts'
 import { readChanged } from './layout-changes.ts'
 import { LayoutScan, type LayoutRules } from './layout-scan.ts'
-import { measureMetadata, metadataLines, readMetadata } from './layout-metadata.ts'
+import { measureMetadata, metadataLines, readMetadata, type MetadataLines } from './layout-metadata.ts'
 import type { SampleLabels } from './sample-labels.ts'
 import { noMetadata, type FamilyMetadata, type MetadataSize, type ScrapeCounts, type SeriesCache } from './series-cache.ts'
 import { mergeHashes } from './sorted-hashes.ts'
@@ -34,7 +34,7 @@ export class LayoutScrape implements SeriesCache {
   #live = false
   #metadataSize: MetadataSize = noMetadata
   /** Metadata from failed scrapes. Like Prometheus, reports the metadata that was read before the error, although no sample is stored. */
-  #failedMetadata: Uint8Array = noBytes
+  #failedMetadata: MetadataLines | null = null
   /** Sorted hashes of series that failed scrapes have counted as added, so that the next scrape does not count them again. */
   #counted = noHashes
   #vanished: SeriesHandle[] = []
@@ -65,12 +65,9 @@ export class LayoutScrape implements SeriesCache {
       this.#live = true
       this.#layoutDialect = dialect
       this.#counted = noHashes
-      this.#failedMetadata = noBytes
+      this.#failedMetadata = null
     } catch (thrown) {
-      if (isChanged) {
-        this.#failedMetadata = metadataLines(scratch.after)
-        if (this.#layout.count === 0) this.#layoutDialect = dialect
-      }
+      if (isChanged) this.#failedMetadata = { bytes: metadataLines(scratch.after), dialect }
       if (scan.added > 0) this.#counted = mergeHashes(this.#counted, scratch.fresh.hashesBefore(scan.openedEnd))
       throw thrown
     } finally {
@@ -122,7 +119,7 @@ export class LayoutScrape implements SeriesCache {
     this.#layout.forEachSeries((handle) => this.#appender.release(handle))
     this.#layout = emptyLayout
     this.#metadataSize = noMetadata
-    this.#failedMetadata = noBytes
+    this.#failedMetadata = null
     this.#live = false
   }
 
@@ -131,7 +128,7 @@ export class LayoutScrape implements SeriesCache {
   }
 
   metadata(): readonly FamilyMetadata[] {
-    const families = readMetadata(this.#layout, this.#failedMetadata, this.#layoutDialect)
+    const families = readMetadata(this.#layout, this.#layoutDialect, this.#failedMetadata)
     return this.#labels.names?.apply(families) ?? families
   }
 

@@ -187,6 +187,16 @@ describe.each(['layout', 'keyed'] as const)('%s', (kind) => {
     expect([added('a 1\nb 1\nc 1\nd 1\n'), added('a 1\nc 1\nd 1\n'), added('b 1\nd 1\n')]).toEqual([2, 1, 1])
   })
 
+  it.each([
+    ['text', 'openmetrics', 'unknown'],
+    ['openmetrics', 'text', 'untyped'],
+  ] as const)('after %s, reports the metadata of a failed scrape in %s', (before, format, type) => {
+    const side = new Side(kind)
+    expect(side.scrape('# HELP b Old.\nb 1\n# EOF\n', 1000, before).error).toBe('')
+    expect(side.scrape(`# TYPE a ${type}\na 1\n# HELP b New.\nb 1\nbroken{\n`, 2000, format).error).not.toBe('')
+    expect(side.cache.metadata()).toContainEqual({ family: 'b', type: 'unknown', help: 'New.', unit: '' })
+  })
+
   it('one series with labels beyond the limits does not cost the others', () => {
     const side = new Side(kind)
     const long = (bytes: number): string => `long{x="${'y'.repeat(bytes)}"} 1\n`
