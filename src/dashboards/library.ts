@@ -8,7 +8,8 @@ import { dashboardOf } from './dashboard.ts'
 import { documentsOf, isYaml, type Document } from './documents.ts'
 import { metricsIn } from './expression-metrics.ts'
 import { textOf, type Json } from './json.ts'
-import { jobDashboard, jobUid, type MetricTypes } from './own/job.ts'
+import type { JobMetrics } from './own/job-metrics.ts'
+import { jobDashboard, jobUid } from './own/job.ts'
 
 type Found = Readonly<{
   /** Relative to the directory. */
@@ -54,8 +55,7 @@ export type OwnDashboard = Readonly<{
 /** The scrape jobs, each of which has a dashboard that is generated when it is opened. */
 export interface Jobs {
   list(): Promise<readonly string[]>
-  /** Names of the job's metrics, and their known types. */
-  metrics(job: string): Promise<Readonly<{ names: readonly string[]; types: MetricTypes }>>
+  metrics(job: string): Promise<JobMetrics>
 }
 
 /** What a caller may see. `hasTenant` is absent if that is everything. */
@@ -191,9 +191,9 @@ export class DashboardLibrary {
   }
 
   async #ofJob(job: string, jobs: Jobs): Promise<Located> {
-    const { names, types } = await jobs.metrics(job)
-    if (names.length === 0) throw new PromhiveError('NOT_FOUND', `there are no metrics of a job ${JSON.stringify(job)}`)
-    return { document: builtInDocument(jobDashboard(job, names, types)), listed: jobEntry(job), file: null }
+    const metrics = await jobs.metrics(job)
+    if (metrics.names.length === 0) throw new PromhiveError('NOT_FOUND', `there are no metrics of a job ${JSON.stringify(job)}`)
+    return { document: builtInDocument(await jobDashboard(job, metrics)), listed: jobEntry(job), file: null }
   }
 
   /**

@@ -70,6 +70,15 @@ describe.skipIf(missing)(`a server with a password, below a path ${missing}`, { 
     expect(await promhive(`add ${closed} --force`)).toMatch(/^0: Added .*down/)
   })
 
+  it('gives one exporter the job that is named', async () => {
+    expect(await promhive(`add 127.0.0.1 --job=shop --ports=${portOf(own)},${portOf(other)}`)).toMatch(/^1: .*several exporters/)
+    expect(await promhive(`add http://${other.address}/ --job=shop`)).toMatch(/^1: .*web sites/)
+    expect(await promhive(`add ${other.address} --job=shop`)).toMatch(/^0: Added .*\(shop\)/)
+    await untilCount('pg_up{job="shop"}', 1)
+    expect(await promhive(`add ${other.address} --job=db`)).toMatch(/^0: [^]*keeps its job/)
+    expect(await promhive(`remove ${other.address}`)).toMatch(/^0: Removed/)
+  })
+
   it('gets a site only if the blackbox exporter accepts it', async () => {
     const port = await freePort()
     const site = createServer({ key: serverKey, cert: serverCertificate }, (request, response) =>

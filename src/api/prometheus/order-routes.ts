@@ -4,7 +4,7 @@ import type { ActiveTarget, RuleGroupStatus } from '../../../protocols/bus/statu
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { parseDuration, printDuration } from '../../model/duration.ts'
-import { quote } from '../../model/labels.ts'
+import { labelValue, quote } from '../../model/labels.ts'
 import { success } from '../edge/envelope.ts'
 import type { Form } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
@@ -33,11 +33,15 @@ export function demandOrders({ enableAdminApi }: Edge['options']): void {
 
 /** The orders by their paths. Each resolves to the new status of its actors. */
 export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' | 'rules'>, options: Edge['options']) {
-  const targetOf = (form: Form): TargetAddress => ({ scrapePool: demanded(form, 'scrapePool'), scrapeUrl: form.first('scrapeUrl') })
   const groupOf = (form: Form): RuleGroupAddress => ({ name: demanded(form, 'group'), file: form.first('file') })
-  const targetsData = (found: readonly ActiveTarget[], { scrapePool, scrapeUrl }: TargetAddress): Pick<TargetsData, 'activeTargets'> => {
+  const orderTargets = async (form: Form, give: TargetOrder): Promise<Pick<TargetsData, 'activeTargets'>> => {
+    const [job, scrapeUrl] = [form.first('job'), form.first('scrapeUrl')]
+    const scrapePool = job || demanded(form, 'scrapePool')
+    const addresses = [{ scrapePool, scrapeUrl }, ...(job === '' ? [] : await labelledElsewhere(targets, job, scrapeUrl))]
+    const found = (await Promise.all(addresses.map(give))).flat()
     if (found.length > 0) return { activeTargets: found.map((target) => targetData(target, options)) }
-    throw new PromhiveError('NOT_FOUND', `no target of pool ${quote(scrapePool)}${scrapeUrl === '' ? '' : ` has the URL ${scrapeUrl}`}`)
+    const owner = `${job === '' ? 'pool' : 'job'} ${quote(scrapePool)}`
+    throw new PromhiveError('NOT_FOUND', `no target of ${owner}${scrapeUrl === '' ? '' : ` has the URL ${scrapeUrl}`}`)
   }
   const groupsData = (found: readonly RuleGroupStatus[], { name, file }: RuleGroupAddress): RulesData => {
     if (found.length > 0) return { groups: found.map((group) => groupData(group, group.rules, false)) }
@@ -50,11 +54,22 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
     return found.length === 0 && forMs > 0 ? give(0) : found
   }
   return {
-    'targets/scrape': async (form: Form) => targetsData(await targets.scrapeNow(targetOf(form)), targetOf(form)),
-    'targets/pause': async (form: Form) => targetsData(await pause(form, (forMs) => targets.pause(targetOf(form), forMs)), targetOf(form)),
+    'targets/scrape': (form: Form) => orderTargets(form, (address) => targets.scrapeNow(address)),
+    'targets/pause': (form: Form) => orderTargets(form, (address) => pause(form, (forMs) => targets.pause(address, forMs))),
     'rules/evaluate': async (form: Form) => groupsData(await rules.evaluateNow(groupOf(form)), groupOf(form)),
     'rules/pause': async (form: Form) => groupsData(await pause(form, (forMs) => rules.pause(groupOf(form), forMs)), groupOf(form)),
   }
+}
+
+type TargetOrder = (address: TargetAddress) => Promise<readonly ActiveTarget[]>
+
+/** The targets that have this label `job` in a pool of another name, such as those from `promhive add`. @param url '' for all. */
+async function labelledElsewhere(targets: Edge['backend']['targets'], job: string, url: string): Promise<TargetAddress[]> {
+  const found = (await targets.active({ search: job })).filter(
+    ({ scrapePool, scrapeUrl, labels }) => scrapePool !== job && labelValue(labels, 'job') === job && (url === '' || url === scrapeUrl),
+  )
+  // Targets that differ only in their labels have one address
+  return [...new Map(found.map(({ scrapePool, scrapeUrl }) => [`${scrapeUrl} ${scrapePool}`, { scrapePool, scrapeUrl }])).values()]
 }
 
 /** The parameter `duration`; 0 ends a pause. */

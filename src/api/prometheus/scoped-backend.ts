@@ -1,7 +1,6 @@
 // The backend as a tenant sees it. All reads of a restricted request pass through here (src/api/edge/access/scoped-routes.ts).
 // Methods are listed one by one, so that a new one does not compile until somebody has decided how to restrict it.
 import type { RuleGroupStatus, RuleStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
-import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { emptyLabels, labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
@@ -9,7 +8,8 @@ import { compileMatchers } from '../../model/matching.ts'
 import type { Scope } from '../../model/scope.ts'
 import type { ApiBackend } from './backend.ts'
 import type { BacktestBackend } from './backtest-routes.ts'
-import { maxTimeMs, minTimeMs, type BucketParameters } from './parameters.ts'
+import { labelLookups } from './dashboards/label-lookups.ts'
+import type { BucketParameters } from './parameters.ts'
 import type { QueryBackend } from './query-routes.ts'
 import type { RulesBackend } from './rule-routes.ts'
 import type { SeriesBackend, SeriesQuery } from './series-routes.ts'
@@ -20,15 +20,8 @@ import { withoutSharedSource } from '../../model/series-limits.ts'
 /** The parts that are not replaced here have only routes that are closed to tenants, or that reveal nothing about them. */
 export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
   const series = scopedSeries(backend.series, scope)
-  const labelValues = async (name: string, matchers: readonly Matcher[]): Promise<readonly string[]> =>
-    (
-      await series.labelValues(
-        name,
-        { matchers: [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0, skipsBucket: true },
-        new Cancel(),
-      )
-    ).values
-  const targets = scopedTargets(backend.targets, scope, () => labelValues(metricNameLabel, []))
+  const lookups = labelLookups(series)
+  const targets = scopedTargets(backend.targets, scope, () => lookups.labelValues(metricNameLabel, []))
   const rules = scopedRules(backend.rules, scope)
   return {
     ...backend,
@@ -37,7 +30,7 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
     targets,
     rules,
     backtests: scopedBacktests(backend.backtests, scope),
-    dashboards: backend.dashboards.over({ labelValues, ruleGroups: () => rules.groups(), metadata: () => targets.metadata('') }, scope),
+    dashboards: backend.dashboards.over({ ...lookups, ruleGroups: () => rules.groups(), metadata: () => targets.metadata('') }, scope),
     ...scopedCardinality(backend, scope),
     cluster: null,
   }

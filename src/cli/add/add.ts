@@ -3,12 +3,13 @@ import { rmSync } from 'node:fs'
 import { PromhiveError } from '../../base/errors.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { describeDisks, identifyExporter, knownExporters, nodeExporterPort, portOf } from '../init/exporters.ts'
+import { sitesJob } from '../init/prometheus-file.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
 import { addressOf, isName, parseArgument, type Argument } from './argument.ts'
 import { checkSite } from './site-check.ts'
 import { TargetFiles, type ListedTarget, type NewTarget } from './target-files.ts'
 
-export type AddFlags = Readonly<{ directory?: string; name?: string; ports: readonly number[]; force?: true }>
+export type AddFlags = Readonly<{ directory?: string; name?: string; job?: string; ports: readonly number[]; force?: true }>
 
 type CheckedTarget = NewTarget & Readonly<{ detail: string; disks?: readonly string[] | null }>
 
@@ -16,6 +17,9 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
   const argument = parseArgument(text)
   const files = new TargetFiles(flags.directory, io)
   const kind = argument.kind === 'site' ? 'sites' : 'machines'
+  // The starter rules tell sites from exporters by this label
+  if (flags.job !== undefined && (kind === 'sites' || flags.job === sitesJob))
+    throw new PromhiveError('BAD_REQUEST', `cannot use --job=${flags.job}: all web sites, and only they, have the job ${sitesJob}`)
   const job = files.jobOf(kind)
   const targets = kind === 'sites' ? [await checkedSite(addressOf(argument), job, flags)] : await checkedExporters(argument, flags, io)
   const listed = files.list()
@@ -32,6 +36,8 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
       )
     if (same !== undefined && flags.name !== undefined && same.instance !== instance)
       io.printError(`${same.instance} keeps its name. To rename it, remove it first.`)
+    if (same !== undefined && flags.job !== undefined && same.job !== flags.job)
+      io.printError(`${same.instance} keeps its job. To change it, remove it first.`)
     for (const line of describeDisks(same?.instance ?? instance, target.disks ?? null)) io.printError(line)
   }
   if (kind === 'sites') await warnOfExporter(argument.url, io)
@@ -67,7 +73,7 @@ async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo)
     const failures = results.filter((result) => 'problem' in result)
     const { url, problem } = failures.find((one) => Number(one.url.port) === nodeExporterPort) ?? failures[0]!
     if (!flags.force) throw failedCheck(addressOf(argument), `${problem}\n${isMachine ? `${advice} ` : ''}For a web site, give its URL.`)
-    const job = knownExporters.find(({ port }) => port === Number(url.port))?.job ?? `port-${portOf(url)}`
+    const job = flags.job ?? knownExporters.find(({ port }) => port === Number(url.port))?.job ?? `port-${portOf(url)}`
     return [{ ...exporterTarget(url, job, flags.name), detail: `${job}, down` }]
   }
   if (isMachine && !found.some(({ job }) => job === 'node' || job === 'windows')) io.printError(`No node exporter was found. ${advice}`)
@@ -75,7 +81,11 @@ async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo)
   const refusal = 'cannot add the Pushgateway: it needs a job with honor_labels in prometheus.yml'
   if (usable.length === 0) throw new PromhiveError('BAD_REQUEST', refusal)
   if (usable.length < found.length) io.printError(refusal)
-  return usable.map(({ url, job, disks }) => ({ ...exporterTarget(url, job, flags.name), detail: job, disks }))
+  if (flags.job !== undefined && usable.length > 1) {
+    const addresses = usable.map(({ url }) => url.host).join(', ')
+    throw new PromhiveError('BAD_REQUEST', `cannot use --job for several exporters: add one of ${addresses}`)
+  }
+  return usable.map(({ url, job, disks }) => ({ ...exporterTarget(url, flags.job ?? job, flags.name), detail: flags.job ?? job, disks }))
 }
 
 function exporterTarget(url: URL, job: string, name: string | undefined): NewTarget {

@@ -17,6 +17,7 @@ export function addCommand(io: ToolIo): Command {
   return targetCommand('add')
     .description('Checks the exporters of a machine or a web site, and adds them to the files that the server watches.')
     .option('--name <name>', 'name on pages and in notifications, instead of the host or URL', readName)
+    .option('--job <name>', 'label `job` of one exporter, instead of its kind or port', readName)
     .addOption(
       new Option('--ports <numbers>', 'ports to look for exporters on, separated by commas')
         .argParser(readPorts)

@@ -17,8 +17,8 @@ import type { ToolIo } from '../tool/tool-io.ts'
 type Kind = keyof typeof targetDirectories
 
 export type NewTarget = Readonly<{ address: string; labels: Readonly<{ instance: string } & Record<string, string>> }>
-/** `metricsPath` is '' unless the target has its own. */
-export type ListedTarget = Readonly<{ address: string; instance: string; metricsPath: string; file: string }>
+/** `job` and `metricsPath` are '' unless the target has its own. */
+export type ListedTarget = Readonly<{ address: string; instance: string; job: string; metricsPath: string; file: string }>
 
 export class TargetFiles {
   readonly #directory: string
@@ -107,7 +107,8 @@ function targetsOf(groups: readonly TargetGroup[], file: string): ListedTarget[]
   return groups.flatMap(({ targets, labels }) =>
     targets.map((target) => {
       const address = labelValue(target, '__address__')
-      return { address, instance: labelValue(labels, 'instance') || address, metricsPath: labelValue(labels, '__metrics_path__'), file }
+      const instance = labelValue(labels, 'instance') || address
+      return { address, instance, job: labelValue(labels, 'job'), metricsPath: labelValue(labels, '__metrics_path__'), file }
     }),
   )
 }

@@ -106,6 +106,9 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
   return program
 }
 
+/** Servers before release 0.5.0 know only `scrapePool`. */
+const targetsOf = (job: string, scrapeUrl: string) => ({ job, scrapePool: job, scrapeUrl })
+
 class Hive {
   readonly #client: ApiClient
   readonly #io: ToolIo
@@ -153,8 +156,8 @@ class Hive {
   }
 
   /** Scrapes targets now. Fails if the scrape of a target fails. */
-  async scrape(scrapePool: string, scrapeUrl: string): Promise<ExitCode> {
-    const { activeTargets } = await this.#post<TargetsData>('targets/scrape', { scrapePool, scrapeUrl })
+  async scrape(job: string, scrapeUrl: string): Promise<ExitCode> {
+    const { activeTargets } = await this.#post<TargetsData>('targets/scrape', targetsOf(job, scrapeUrl))
     for (const { scrapeUrl: url, health, lastScrapeDuration, lastError } of activeTargets)
       this.#io.print(`${url}: ${health}, took ${lastScrapeDuration.toFixed(3)} s${lastError === '' ? '' : `: ${lastError}`}`)
     return activeTargets.every(({ health }) => health === 'up') ? exitCodes.success : exitCodes.failure
@@ -173,8 +176,8 @@ class Hive {
     return rules.every(({ health }) => health === 'ok') ? exitCodes.success : exitCodes.failure
   }
 
-  async pauseTargets(scrapePool: string, scrapeUrl: string, duration: string): Promise<ExitCode> {
-    const { activeTargets } = await this.#post<TargetsData>('targets/pause', { scrapePool, scrapeUrl, duration })
+  async pauseTargets(job: string, scrapeUrl: string, duration: string): Promise<ExitCode> {
+    const { activeTargets } = await this.#post<TargetsData>('targets/pause', { ...targetsOf(job, scrapeUrl), duration })
     for (const { scrapeUrl: url, pausedUntil } of activeTargets) this.#io.print(`${url}: ${pauseText(pausedUntil)}`)
     return exitCodes.success
   }

@@ -241,6 +241,11 @@ class ClassicPanel implements EditablePanel {
     return objectAt(this.json, 'fieldConfig', 'defaults')
   }
 
+  options(): Mutable {
+    this.#convertKind()
+    return objectAt(this.json, 'options')
+  }
+
   addQuery(ref: string): void {
     const targets = listAt(this.json, 'targets')
     targets.push({ refId: ref, datasource: structuredClone(mutable(targets.at(-1))['datasource']), expr: '' })

@@ -8,6 +8,7 @@ import { recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import { ClassicFormat } from './classic-format.ts'
 import { cannotEdit, mutable, objectAt, type EditablePanel, type Format, type Mutable } from './format.ts'
 import { checkDepth, patched } from './json-patch.ts'
+import { changeType, queryFormats, setExpression, setUnit } from './panel-kinds.ts'
 import { ResourceFormat } from './resource-format.ts'
 
 const emptyDashboard = {
@@ -72,8 +73,9 @@ function apply({ root, format, metadata }: File, edit: DashboardEdit): string | 
       changePanel(format.panel(edit.path), edit)
       return undefined
     case 'query': {
-      const query = queryAt(format.panel(edit.path), edit.index)
-      if (edit.expr !== undefined) query['expr'] = edit.expr
+      const panel = format.panel(edit.path)
+      const query = queryAt(panel, edit.index)
+      if (edit.expr !== undefined) setExpression(panel, query, edit.expr)
       if (edit.legend !== undefined) query['legendFormat'] = edit.legend
       return undefined
     }
@@ -113,27 +115,11 @@ function changePanel(
 ): void {
   if (title !== undefined) panel.setTitle(title)
   if (type !== undefined && type !== panel.type) changeType(panel, type)
-  if (unit !== undefined) panel.setUnit(unit)
+  if (unit !== undefined) setUnit(panel, unit)
   if (thresholds !== undefined) setThresholds(panel, thresholds)
   if (stacking !== undefined) objectAt(panel.fieldDefaults(), 'custom', 'stacking')['mode'] = stacking
   if (min !== undefined) panel.fieldDefaults()['min'] = min ?? undefined
   if (max !== undefined) panel.fieldDefaults()['max'] = max ?? undefined
-}
-
-/** Tables need the newest value of each series as a row, and heat maps need buckets. All other kinds need series. */
-const queryFormats: ReadonlyMap<string, Json> = new Map([
-  ['table', { format: 'table', instant: true, range: false }],
-  ['heatmap', { format: 'heatmap', instant: undefined, range: undefined }],
-])
-
-function changeType(panel: EditablePanel, type: string): void {
-  const needsSeries = queryFormats.has(panel.type) || type === 'timeseries' || type === 'state-timeline'
-  const wanted = queryFormats.get(type) ?? (needsSeries ? { format: undefined, instant: undefined, range: undefined } : {})
-  for (const { spec } of panel.queries) Object.assign(spec, wanted)
-  panel.type = type
-  // Without thresholds, these kinds show all values from 80 on in red
-  if (['stat', 'gauge', 'bargauge'].includes(type))
-    panel.fieldDefaults()['thresholds'] ??= { mode: 'absolute', steps: [{ color: 'green', value: null }] }
 }
 
 function setThresholds(panel: EditablePanel, steps: readonly ThresholdData[]): void {

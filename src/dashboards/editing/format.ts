@@ -32,6 +32,8 @@ export interface EditablePanel {
   setUnit(unit: string): void
   /** Returns `fieldConfig.defaults`. A panel of an old kind is converted first, because it has none. */
   fieldDefaults(): Mutable
+  /** Returns the options of its kind, after the same conversion. */
+  options(): Mutable
   addQuery(ref: string): void
   removeQuery(index: number): void
 }

@@ -214,6 +214,10 @@ class ResourcePanel implements EditablePanel {
     return objectAt(this.json, 'spec', 'vizConfig', 'spec', 'fieldConfig', 'defaults')
   }
 
+  options(): Mutable {
+    return objectAt(this.json, 'spec', 'vizConfig', 'spec', 'options')
+  }
+
   addQuery(ref: string): void {
     const query = { ...dataQuery(), ...structuredClone(recordOf(specOf(this.#queries.at(-1))['query'])), spec: { expr: '' } }
     this.#queries.push({ kind: 'PanelQuery', spec: { refId: ref, hidden: false, query } })

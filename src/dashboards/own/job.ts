@@ -1,10 +1,11 @@
-// Generates a dashboard for the metrics of any job: one graph for each metric, with a suitable expression for its type.
-import { metricsOf, type Metric } from '../../../protocols/http/metric-types.ts'
+// Generates a dashboard for the metrics of any job: first its requests, then one graph for each metric, with a suitable expression for
+// its type and a line for each value of its small labels.
+import { mayBeTimestamp, metricsOf, type Metric } from '../../../protocols/http/metric-types.ts'
 import type { Json } from '../json.ts'
 import { dashboard, type Row } from './build.ts'
-
-/** Metadata by metric. The type is `counter`, `gauge`, `histogram`, `summary` or ''. */
-export type MetricTypes = ReadonlyMap<string, Readonly<{ type: string; help: string }>>
+import { aggregated, isStatus, labelValuesMax, meanOf, quantileOf, rateOf, selectorOf, statusValuesMax, withLabels } from './job-metrics.ts'
+import type { JobMetrics, LabelledMetric } from './job-metrics.ts'
+import { requestsRow } from './job-requests.ts'
 
 const panelsMax = 60
 /** Metrics that most programs have, which come last. */
@@ -13,68 +14,92 @@ const usual = /^(go|process|promhttp|python|jvm|nodejs|scrape|net_conntrack|up$)
 /** Series that rules write. They have the label `job` of their alerts, but the job does not expose them. */
 const ofAlerts = /^ALERTS(_FOR_STATE)?$/
 
-/** Such a gauge is a timestamp or a duration. Only its value says which: no duration has a billion seconds. */
-const mayBeTime = /_(timestamp|time|expiry)_seconds$|_cert_expiry$/
-
 const readings: Readonly<Record<Metric['type'], string>> = {
-  counter: "Shown: the sum of each instance's series, per second.",
-  gauge: "Shown: the mean of each instance's series.",
-  unknown: "Its type is unknown. Shown: the mean of each instance's series.",
+  counter: 'Shown: the rate per second.',
+  gauge: '',
+  unknown: 'Its type is unknown.',
   histogram: 'Shown: quantiles over all instances.',
-  summary: "Shown: the mean of each instance's observations.",
+  summary: 'Shown: the mean of the observations.',
 }
+
+/** The most combinations of label values that get their own lines. Gauges have no limit, because a mean of them hides the most. */
+const combinationsMax: Readonly<Record<Metric['type'], number>> = { counter: 30, summary: 30, histogram: 5, gauge: Infinity, unknown: Infinity } // prettier-ignore
 
 /** The uid by which the dashboard of a job is opened. */
 export const jobUid = (job: string): string => `job:${job}`
 
-export function jobDashboard(job: string, names: readonly string[], types: MetricTypes): Json {
-  const metrics = metricsOf(names, Object.fromEntries(Array.from(types, ([name, about]) => [name, [about]])))
+export async function jobDashboard(job: string, source: JobMetrics): Promise<Json> {
+  const metrics = metricsOf(source.names, Object.fromEntries(Array.from(source.types, ([name, about]) => [name, [about]])))
   const sorted = metrics
     .filter(({ name }) => !/_(created|info)$/.test(name) && !ofAlerts.test(name))
     .sort((a, b) => Number(usual.test(a.name)) - Number(usual.test(b.name)) || a.name.localeCompare(b.name))
-  const shown = sorted.slice(0, panelsMax)
+  const shown: LabelledMetric[] = []
+  // One after the other, so that a dashboard does not occupy the storage with sixty lookups at once
+  for (const metric of sorted.slice(0, panelsMax)) shown.push(await withLabels(metric, source))
   const sizes = Map.groupBy(shown, ({ name }) => groupOf(name))
   // groups of one or two panels share a row, because their own would be mostly empty
   const groups = Map.groupBy(shown, ({ name }) => (sizes.get(groupOf(name))!.length > 2 ? groupOf(name) : 'General'))
-  const rows = [...groups].map(([title, some]): Row => ({ title, panels: some.map((metric) => panelOf(metric)) }))
+  const rows = [...groups].map(([title, some]): Row => ({ title, panels: some.map((metric) => panelOf(job, metric)) }))
+  const own = sorted.filter(({ name }) => !usual.test(name))
+  const requests = await requestsRow(job, own, source)
   return dashboard({
     uid: `promhive-job-${job.replace(/[^\w-]+/g, '-')}`.slice(0, 40),
     title: `Job ${job}${sorted.length > panelsMax ? ` (${panelsMax} of ${sorted.length} metrics)` : ''}`,
     description: `Metrics of the job ${job}, ${sorted.length > panelsMax ? `the first ${panelsMax} of ${sorted.length}` : 'all of them'}.`,
     tags: ['job'],
     variables: [{ name: 'instance', label: 'Instance', query: `label_values(up{job=${JSON.stringify(job)}}, instance)`, isMulti: true }],
-    rows,
+    rows: requests === null ? rows : [requests, ...rows],
   })
+}
 
-  function panelOf({ name, type, help, hasBuckets }: Metric): Row['panels'][number] {
-    const matchers = `job=${JSON.stringify(job)}, instance=~"$instance"`
-    const series = (suffix = ''): string =>
-      /^[a-zA-Z_:][\w:]*$/.test(name) ? `${name}${suffix}{${matchers}}` : `{${JSON.stringify(name + suffix)}, ${matchers}}`
-    const rate = (suffix: string): string => `rate(${series(suffix)}[$__rate_interval])`
-    const mean = `avg by (instance) (${series()})`
-    const gauge = mayBeTime.test(name)
-      ? {
-          '{{instance}}': `${mean} < 1e9`,
-          'time since then, {{instance}}': `time() - (${mean} >= 1e9) >= 0`,
-          'time until then, {{instance}}': `${mean} - time() > 0`,
-        }
-      : { '{{instance}}': mean }
-    const buckets = hasBuckets ? `sum by (le) (${rate('_bucket')})` : `sum(${rate('')})`
-    const exprs: Record<Metric['type'], Readonly<Record<string, string>>> = {
-      counter: { '{{instance}}': `sum by (instance) (${rate('')})` },
-      gauge,
-      unknown: gauge,
-      histogram: { median: `histogram_quantile(0.5, ${buckets})`, '99th percentile': `histogram_quantile(0.99, ${buckets})` },
-      summary: { '{{instance}}': `sum by (instance) (${rate('_sum')}) / sum by (instance) (${rate('_count')})` },
-    }
-    return {
-      title: name,
-      description: `${help} ${readings[type]}`.trim(),
-      width: 8,
-      height: 7,
-      unit: unitOf(name, type),
-      queries: exprs[type],
-    }
+/** The labels whose values get their own lines: first those of a status, then those with the fewest values. */
+function splitLabels({ type, labels }: LabelledMetric): string[] {
+  const small = [...labels]
+    // A status with one value gets a second one with the first failure
+    .filter(([name, { length }]) => (isStatus(name) ? length <= statusValuesMax : length > 1 && length <= labelValuesMax))
+    .sort(([a, ofA], [b, ofB]) => Number(isStatus(b)) - Number(isStatus(a)) || ofA.length - ofB.length)
+  const chosen: string[] = []
+  let combinations = 1
+  for (const [name, { length }] of small) {
+    if (combinations * length > combinationsMax[type]) continue
+    combinations *= length
+    chosen.push(name)
+  }
+  return chosen
+}
+
+function panelOf(job: string, metric: LabelledMetric): Row['panels'][number] {
+  const { name, type, help, labels } = metric
+  const split = splitLabels(metric)
+  const merged = [...labels].flatMap(([label, { length }]) => (length > 1 && !split.includes(label) ? [label] : []))
+  const isMean = type === 'gauge' || type === 'unknown'
+  const remark = merged.length === 0 ? '' : `${isMean ? 'Averaged' : 'Summed'} over ${merged.join(', ')}.`
+  return {
+    title: name,
+    description: [help, readings[type], remark].filter((part) => part !== '').join(' '),
+    width: 8,
+    height: 7,
+    unit: unitOf(name, type),
+    queries: queriesOf(job, metric, split),
+  }
+}
+
+function queriesOf(job: string, metric: LabelledMetric, split: readonly string[]): Readonly<Record<string, string>> {
+  const { name, type, labels } = metric
+  const isBareNumber = (label: string): boolean => !isStatus(label) && labels.get(label)!.every((value) => !Number.isNaN(Number(value)))
+  const values = split.map((label) => `${isBareNumber(label) ? `${label}=` : ''}{{${label}}} `).join('')
+  const [legend, by] = [`${values}{{instance}}`, ['instance', ...split]]
+  if (type === 'counter') return { [legend]: aggregated('sum', by, rateOf(job, name)) }
+  if (type === 'summary') return { [legend]: meanOf(job, metric, by) }
+  if (type === 'histogram')
+    return { [`${values}median`]: quantileOf(job, metric, 0.5, split), [`${values}99th percentile`]: quantileOf(job, metric, 0.99, split) }
+  const mean = aggregated('avg', by, selectorOf(job, name))
+  if (!mayBeTimestamp(name)) return { [legend]: mean }
+  // No duration has a billion seconds
+  return {
+    [legend]: `${mean} < 1e9`,
+    [`time since then, ${legend}`]: `time() - (${mean} >= 1e9) >= 0`,
+    [`time until then, ${legend}`]: `${mean} - time() > 0`,
   }
 }
 
@@ -86,7 +111,7 @@ function unitOf(name: string, type: Metric['type']): string {
   const isRate = type === 'counter'
   if (bare.endsWith('_bytes')) return isRate ? 'Bps' : 'bytes'
   // the rate of a counter of seconds is a share of the time
-  if (bare.endsWith('_seconds') || mayBeTime.test(name)) return isRate ? 'percentunit' : 's'
+  if (bare.endsWith('_seconds') || mayBeTimestamp(name)) return isRate ? 'percentunit' : 's'
   if (bare.endsWith('_ratio')) return 'percentunit'
   if (bare.endsWith('_celsius')) return 'celsius'
   return isRate ? 'count:/s' : 'short'

@@ -1,9 +1,8 @@
 // Answers the requests of the HTTP API (src/api/prometheus/backend.ts). Each request goes to the actor that owns the data.
 // Methods that need the storage are called only when it is ready; src/api sees to that.
-import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { onFirstUse } from '../../base/first-use.ts'
-import { maxTimeMs, minTimeMs } from '../../api/prometheus/parameters.ts'
+import { labelLookups } from '../../api/prometheus/dashboards/label-lookups.ts'
 import type { ApiBackend } from '../../api/prometheus/backend.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
@@ -61,10 +60,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     clock: deps.clock,
     scrapeIntervalMs: () => deps.loaded().config.global.scrapeIntervalMs,
     ruleGroups: () => deps.request(channels.ruleGroups, null),
-    labelValues: async (label, matchers) => {
-      const everything = { matchers: matchers.length === 0 ? [] : [matchers], startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }
-      return (await series.labelValues(label, { ...everything, skipsBucket: true }, new Cancel())).values
-    },
+    ...labelLookups(series),
     metadata: () => targetsBackend(deps).jobMetadata(''),
   })
   return {

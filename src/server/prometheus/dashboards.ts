@@ -5,11 +5,11 @@ import type { DashboardsBackend, DashboardSource } from '../../api/prometheus/da
 import type { Logger } from '../../base/logger.ts'
 import { onFirstUse } from '../../base/first-use.ts'
 import { printDuration } from '../../model/duration.ts'
-import { labelValue } from '../../model/labels.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
-import type { DashboardFiles, DashboardLibrary, Jobs } from '../../dashboards/library.ts'
+import type { DashboardFiles, DashboardLibrary } from '../../dashboards/library.ts'
 import { dashboardFiles, savedDirectory, savedFiles } from '../dashboard-files.ts'
+import { jobSources } from './job-sources.ts'
 import { versionOf } from '../../documents/history.ts'
 import type { SavedDocuments } from './saved-documents.ts'
 import { documentKeyOf, tenantFiles } from '../../dashboards/tenant-files.ts'
@@ -42,6 +42,7 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
   const saved = { directory: savedDirectory(deps.dataDirectory), files: savedFiles(savedDirectory(deps.dataDirectory)) }
   const files = resolve(deps.directory) === resolve(saved.directory) ? null : dashboardFiles(deps.directory)
   const scrapeInterval = (): string => printDuration(deps.scrapeIntervalMs())
+  const jobsOf = jobSources(clock)
   const library = onFirstUse(async () => {
     const [{ DashboardLibrary: Library }, { ownDashboards }] = await Promise.all([
       import('../../dashboards/library.ts'),
@@ -72,7 +73,7 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
   }
   if (files !== null) clock.after(readAfterMs, readAhead)
   const over = (source: DashboardSource, scope?: Scope): DashboardsBackend => {
-    const viewer = { ...jobsOf(source), hasTenant: scope && ((tenant: string) => scope.includes([deps.scopeLabel(), tenant])) }
+    const viewer = { ...jobsOf(source, scope), hasTenant: scope && ((tenant: string) => scope.includes([deps.scopeLabel(), tenant])) }
     const exists = async (names: readonly string[]): Promise<ReadonlySet<string>> =>
       new Set(names.length === 0 ? [] : await source.labelValues('__name__', [{ name: '__name__', kind: '=~', value: names.join('|') }]))
     return {
@@ -106,15 +107,4 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
     }
   }
   return { ...over(deps), showing: async (metrics) => (await library()).showing(metrics) }
-}
-
-function jobsOf({ labelValues, metadata }: DashboardSource): Jobs {
-  return {
-    list: () => labelValues('job', []),
-    async metrics(job) {
-      const names = await labelValues('__name__', [{ name: 'job', kind: '=', value: job }])
-      const entries = (await metadata()).filter(({ target }) => labelValue(target, 'job') === job).flatMap((one) => one.entries)
-      return { names, types: new Map(entries.map(({ metric, type, help }) => [metric, { type, help }])) }
-    },
-  }
 }

@@ -6,6 +6,7 @@ import { nameOf, type Field, type Frame } from './frames.ts'
 import { ofRow } from './links.ts'
 import { tests } from './patterns/patterns.ts'
 import { reduced, type Cell } from './reduce.ts'
+import { shortNamesOf } from './short-names.ts'
 import { withUnit } from './units.ts'
 
 function isMeant({ matcher, match, value }: OverrideData, field: Field, frame: Frame): boolean {
@@ -113,11 +114,12 @@ export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
   return { min: display.min ?? (min === Infinity ? 0 : min), max: display.max ?? (max === -Infinity ? 100 : max) }
 }
 
-/** A field with its name and settings, for all kinds of panels. */
-export type Item = Readonly<{ field: Field; frame: Frame; display: FieldData; name: string; index: number }>
+/** A field with its settings, for all kinds of panels. `name` is the one in Grafana; `shortName` is for places with little room. */
+export type Item = Readonly<{ field: Field; frame: Frame; display: FieldData; name: string; shortName: string; index: number }>
 
 export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly Item[] {
   let index = 0
+  const shortNames = shortNamesOf(frames.flatMap(({ fields }) => fields))
   return frames.flatMap((frame) =>
     frame.fields.flatMap((field): readonly Item[] => {
       const display = displayOf(panel, field, frame)
@@ -126,13 +128,14 @@ export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly It
         display.displayName === undefined
           ? own
           : ofRow(display.displayName, { value: '', name: own, cells: [], labels: field.labels }, String)
-      return [{ field, frame, display, name, index: field.kind === 'number' ? index++ : 0 }]
+      const shortName = name === own ? (shortNames.get(field) ?? name) : name
+      return [{ field, frame, display, name, shortName, index: field.kind === 'number' ? index++ : 0 }]
     }),
   )
 }
 
 /** A single value for a stat, gauge, bar or slice: one for each series, or for each row of a table. */
-export type Single = Readonly<{ name: string; value: Cell; item: Item }>
+export type Single = Readonly<{ name: string; shortName: string; value: Cell; item: Item }>
 
 const singlesMax = 25
 
@@ -147,9 +150,13 @@ export function singlesOf(
     (fields === '' || fields === '/.*/' ? item.field.kind === 'number' || fields !== '' : fields === item.name || tests(fields, item.name))
   const items = itemsOf(panel, frames).filter((item) => wanted(item) && (item.field.kind !== 'time' || fields !== ''))
   const all = items.flatMap((item): readonly Single[] => {
-    if (!showsRows) return [{ name: item.name, value: reduced(item.field.values, calcs[0] ?? 'lastNotNull'), item }]
+    if (!showsRows)
+      return [{ name: item.name, shortName: item.shortName, value: reduced(item.field.values, calcs[0] ?? 'lastNotNull'), item }]
     const names = item.frame.fields.find(({ kind }) => kind === 'string')
-    return item.field.values.slice(0, limit ?? singlesMax).map((value, i) => ({ name: String(names?.values[i] ?? item.name), value, item }))
+    return item.field.values.slice(0, limit ?? singlesMax).map((value, i) => {
+      const cell = names?.values[i]
+      return { name: String(cell ?? item.name), shortName: String(cell ?? item.shortName), value, item }
+    })
   })
   const total = all.reduce((sum, { value }) => (typeof value === 'number' && value > 0 ? sum + value : sum), 0)
   return { singles: all.slice(0, singlesMax), count: all.length, total }

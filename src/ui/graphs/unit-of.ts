@@ -1,5 +1,6 @@
 // Derives the unit of an expression's values from the names of its metrics, which end with it by Prometheus' conventions.
 // Units have Grafana's names.
+import { mayBeTimestamp } from '../../../protocols/http/metric-types.ts'
 import type { QueryPart } from '../../../protocols/http/query-parts.ts'
 
 /** `isRate`: the unit is per second. `''`: a number without a unit. */
@@ -30,10 +31,10 @@ const odd = /^(ln|log2|log10|exp|sqrt|deg|rad|a?(sin|cos|tan)h?|(day|days|hour|m
 
 /** @param isObserved for buckets, gives the unit of the observations instead of that of their count. */
 function ofName(name: string, isObserved: boolean): Unit {
-  const plain = name.replace(/_(total|sum|bucket|created)$/, '')
+  const plain = name.replace(/_(total|sum|bucket)$/, '')
   if (/_(count|info)$/.test(name) || (name.endsWith('_bucket') && !isObserved)) return none
-  // Counters and histograms add up durations, never timestamps
-  if (plain === name && /_timestamp(_seconds)?$|_time_seconds$/.test(plain) && !/_(cpu|idle|busy|process(ing)?|response|request)_time_seconds$/.test(plain)) return { of: 'time', isRate: false } // prettier-ignore
+  if (mayBeTimestamp(name) && !/_(cpu|idle|busy|process(ing)?|response|request)_time_seconds$/.test(name))
+    return { of: 'time', isRate: false }
   return { of: words[plain.split('_').at(-1)!] ?? '', isRate: false }
 }
 

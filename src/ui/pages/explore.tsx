@@ -99,7 +99,7 @@ function MetricList({ metrics, isKnown }: { metrics: readonly Metric[]; isKnown:
       )}
       {isKnown && shown.length === 0 && (
         <p class="empty">
-          No metric fits. <Button onClick={() => go('explore')}>Show all</Button>
+          No metric matches the filter. <Button onClick={() => go('explore')}>Show all</Button>
         </p>
       )}
     </>

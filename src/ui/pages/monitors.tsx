@@ -55,7 +55,7 @@ export default function MonitorsPage() {
       {answer !== null && shown.length === 0 && (
         <p class="empty">
           {resources.length > 0
-            ? 'No resource fits the filter.'
+            ? 'No resource matches the filter.'
             : 'No ServiceMonitor, PodMonitor, Probe, ScrapeConfig or PrometheusRule was found.'}
         </p>
       )}

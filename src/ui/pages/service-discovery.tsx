@@ -66,7 +66,7 @@ export default function DiscoveryPage() {
         <p class="empty">
           {answer.data.scrapePools.length > 0
             ? isSearched
-              ? 'No discovered target fits the filter.'
+              ? 'No discovered target matches the filter.'
               : 'None was dropped.'
             : 'There are no scrape pools. scrape_configs in prometheus.yml make them.'}
         </p>
@@ -129,7 +129,7 @@ function PoolTargets({ pool, search, state }: { pool: string; search: string; st
   ].filter(({ discoveredLabels, labels }) => matches(search, `${pool} ${textOf(discoveredLabels)} ${textOf(labels ?? {})}`))
   return (
     <>
-      {answer !== null && all.length === 0 && <p class="hint">Nothing was found{search === '' ? '' : ' that fits the filter'}.</p>}
+      {answer !== null && all.length === 0 && <p class="hint">Nothing was found{search === '' ? '' : ' that matches the filter'}.</p>}
       {all.slice(0, 100).map(({ discoveredLabels, labels }) => (
         <div key={JSON.stringify(discoveredLabels)} class="rule">
           <State of={labels === null ? 'off' : 'good'}>{labels === null ? 'dropped' : 'kept'}</State>

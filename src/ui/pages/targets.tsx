@@ -51,7 +51,9 @@ export default function TargetsPage() {
       </div>
       <Sites loaded={sites.loaded} all={listedSites} />
       {listedSites.length > 0 && <h2>Scrapes</h2>}
-      {answer !== null && pools.length === 0 && <p class="empty">{isFiltered ? 'No target fits the filter.' : 'No targets were found.'}</p>}
+      {answer !== null && pools.length === 0 && (
+        <p class="empty">{isFiltered ? 'No target matches the filter.' : 'No targets were found.'}</p>
+      )}
       {reasons.length > 0 && (
         <ul class="reasons">
           {reasons.map(({ reason, count }) => (
@@ -118,7 +120,7 @@ function PoolBox({ pool, deadSites, isOpen, showAlone, scraped }: PoolBoxProps) 
             {isDead(target) ? 'site down' : target.health}
           </State>
           <code class="name">{target.scrapeUrl}</code>
-          <Labels labels={target.labels} without={['job']} />
+          <Labels labels={target.labels} without={target.labels['job'] === name ? ['job'] : []} />
           <span class="push quiet">
             {agoText(target.lastScrape)}, took {durationText(target.lastScrapeDuration * 1000)}
           </span>
@@ -130,12 +132,12 @@ function PoolBox({ pool, deadSites, isOpen, showAlone, scraped }: PoolBoxProps) 
       ))}
       {open && (
         <a class="button" href={`service-discovery?${new URLSearchParams({ pool: name }).toString()}`}>
-          How they were found
+          Service discovery
         </a>
       )}
       {all > targets.length && (
         <p class="hint">
-          {all - targets.length} more. <Button onClick={showAlone}>Show this pool alone</Button> or filter to see them.
+          {all - targets.length} more. <Button onClick={showAlone}>Show only this pool</Button> or filter to see them.
         </p>
       )}
     </details>

@@ -61,6 +61,7 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
   )
   const time = at === null ? undefined : data[0][at]
   const pointedAt = time === undefined ? '' : timeText(time * 1000)
+  const valueWidth = unit === 'time' ? '10rem' : '4.5rem'
   const valueAt = (index: number): string => {
     const value = data[index + 1]?.[at ?? 0]
     return typeof value === 'number' ? valueText(value, unit) : '–'
@@ -107,10 +108,10 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
               </Button>
             ),
           },
-          { name: pointedAt.slice(11), width: '4.5rem', isNumber: true, isExtra: true, show: ({ index }) => (at === null ? '' : <b>{valueAt(index)}</b>) }, // prettier-ignore
+          { name: pointedAt.slice(11), width: valueWidth, isNumber: true, isExtra: true, show: ({ index }) => (at === null ? '' : <b>{valueAt(index)}</b>) }, // prettier-ignore
           ...figures.map((name) => ({
             name,
-            width: '4.5rem',
+            width: valueWidth,
             isNumber: true,
             isExtra: name !== 'last',
             order: order === name ? ('down' as const) : ('' as const),

@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import { largest, smallest } from '../graphs/extremes.ts'
 import { fitted, inChosenZone, timeTicks, zoomBy } from './canvas.ts'
+import { tickSteps } from '../graphs/ticks.ts'
 import { ticksWithUnit, valueText } from '../graphs/values.ts'
 import type { Columns } from '../graphs/columns.ts'
 import { colorOf } from '../graphs/line-colors.ts'
@@ -153,7 +154,7 @@ export function Plot({
       />
       {near !== null && (
         <p
-          class={`near small ${near.isRight ? 'left' : ''}`}
+          class={`line-tip small ${near.isRight ? 'flipped' : ''}`}
           style={{ left: `${near.leftPx}px`, top: `${near.topPx}px` }}
           aria-hidden="true"
         >
@@ -172,8 +173,8 @@ function axesOf(unit: () => string): uPlot.Axis[] {
     { ...axis, space: 80, values: timeTicks },
     {
       ...axis,
-      size: () => (unit() === '' ? 64 : 80),
-      incrs: () => (/^(bytes|binBps)$/.test(unit()) ? powersOfTwo : decimalSteps),
+      size: (_plot, texts) => Math.max(unit() === '' ? 64 : 80, 20 + 7.2 * largest((texts ?? []).map((text) => text.length))),
+      incrs: () => tickSteps(unit()),
       values: (_plot, ticks) => ticksWithUnit(ticks, unit()),
     },
   ]
@@ -196,10 +197,6 @@ function seriesOf(data: Columns, lineStyles: PlotProps['lineStyles'], isStacked:
 
 const pointAt = (plot: uPlot, index: number): void =>
   plot.setCursor({ left: plot.valToPos(plot.data[0][index]!, 'x'), top: plot.over.clientHeight / 2 })
-
-/** Ticks for an axis with bytes, so that its numbers are round. */
-const powersOfTwo = Array.from({ length: 70 }, (_, power) => 2 ** power)
-const decimalSteps = Array.from({ length: 50 }, (_, power) => [1, 2, 2.5, 5].map((part) => part * 10 ** (power - 20))).flat()
 
 /** The line under the pointer, and the position of its name. */
 type Near = Readonly<{ line: number; value: number; leftPx: number; topPx: number; isRight: boolean }>

@@ -106,7 +106,7 @@ export function Preferences({ close }: { close: () => void }) {
 
 function Switch({ name, text }: { name: Setting; text: string }) {
   return (
-    <label class="line">
+    <label class="switch">
       <input type="checkbox" defaultChecked={isOn(name)} onChange={(event) => switchTo(name, event.currentTarget.checked)} />
       {text}
     </label>

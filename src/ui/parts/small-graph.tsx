@@ -4,7 +4,8 @@ import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts
 import { nowMs } from '../server/clock.ts'
 import { largest, smallest } from '../graphs/extremes.ts'
 import { useApiState } from '../server/load.ts'
-import { tickTexts } from '../text.ts'
+import { useUnit } from '../graphs/use-unit.ts'
+import { rangeText } from '../graphs/values.ts'
 import { colorOf } from './plot.tsx'
 
 const [width, height] = [240, 60]
@@ -28,6 +29,7 @@ export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number })
     step: String(Math.max(15, Math.round(rangeMs / 1000 / 60))),
     limit: String(linesMax),
   })
+  const unit = useUnit(isSeen ? [expr] : [])
   const lines = (answer?.data.result ?? []).map(({ values = [] }) =>
     values.map(([time, text]) => [time, Number(text)] as const).filter(([, value]) => Number.isFinite(value)),
   )
@@ -54,11 +56,11 @@ export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number })
               />
             ))}
           </svg>
-          <span class="quiet small">{[...new Set(tickTexts([low, high]))].join(' – ')}</span>
+          <span class="quiet small">{rangeText(low, high, unit)}</span>
         </>
       ) : (
         <span class={`small ${problem === '' ? 'quiet' : 'problem'}`}>
-          {problem || (answer === null ? isSeen && 'Loading …' : 'no samples in this time')}
+          {problem || (answer === null ? isSeen && 'Loading …' : 'No samples in this time range')}
         </span>
       )}
     </div>

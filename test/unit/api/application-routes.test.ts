@@ -53,6 +53,28 @@ it('pauses targets and rule groups, always with an end', async () => {
   expect(await order('rules/pause?group=one&duration=long')).toMatch('duration')
 })
 
+it('finds the targets of a job by their pool and by their label', async () => {
+  const mixed = await startRig({ enableAdminApi: true }, ({ targets }) => {
+    const { active } = targets
+    const target = (scrapePool, job, scrapeUrl) => ({ scrapePool, labels: ['job', job], scrapeUrl })
+    const all = [target('node', 'node', 'http://a/'), target('machines', 'node', 'http://b/'), target('machines', 'node2', 'http://c/')]
+    targets.active = async () => {
+      const [first] = await active()
+      return all.map((one) => ({ ...first, ...one }))
+    }
+  })
+  const paused = async (search) => {
+    const { data, error } = await (await fetch(`${mixed.url}/api/promhive/targets/pause?duration=1h&${search}`, { method: 'POST' })).json()
+    return error ?? data.activeTargets.map(({ scrapeUrl }) => scrapeUrl).join(' ')
+  }
+  expect(await paused('job=node')).toBe('http://a/ http://b/')
+  expect(await paused('job=node&scrapeUrl=http://b/')).toBe('http://b/')
+  expect(await paused('job=machines')).toBe('http://b/ http://c/')
+  expect(await paused('scrapePool=node')).toBe('http://a/')
+  expect(await paused('job=node&scrapeUrl=http://c/')).toBe('no target of job "node" has the URL http://c/')
+  await mixed.api.close(0)
+})
+
 it('counts alerts and targets that are down', async () => {
   expect(await (await fetch(`${rig.url}/api/promhive/alert_counts`)).json()).toEqual({
     status: 'success',

@@ -108,6 +108,24 @@ describe.each(
     expect(queries).toMatchObject([{ ref: 'B', expr: 'x', legend: '{{job}}' }])
   })
 
+  it('makes heat maps of buckets, whose bounds have the unit', () => {
+    const [heat, buckets] = [{ kind: 'panel', type: 'heatmap' }, { kind: 'query', index: 0, expr: 'rate(took_seconds_bucket[1m])' }] // prettier-ignore
+    const expected = { kind: 'heat', options: { countsItself: false, yUnit: 's' }, queries: [{ format: 'heatmap' }] }
+    expect(first(heat, buckets)).toMatchObject(expected)
+    expect(first(buckets, { kind: 'panel', unit: 'reqps' }, heat)).toMatchObject(expected)
+    expect(first(buckets, heat, { kind: 'panel', unit: 'ms' }).options.yUnit).toBe('ms')
+    expect(first(buckets, heat, { kind: 'panel', unit: '' }, buckets).options.yUnit).toBeUndefined()
+    expect(first(buckets, heat, { kind: 'panel', type: 'timeseries' }).field.unit).not.toBe('s')
+  })
+
+  it('replaces the thresholds that came with a kind, and keeps chosen ones', () => {
+    const [timeline, stat] = ['state-timeline', 'stat'].map((type) => ({ kind: 'panel', type }))
+    const colorsAfter = (...edits) => first(...edits).field.thresholds.steps.map(({ color }) => color)
+    expect(colorsAfter(stat, timeline)).toEqual(['red', 'green'])
+    expect(colorsAfter(timeline, stat)).toEqual(['green'])
+    expect(colorsAfter(stat, { kind: 'panel', thresholds: [{ color: 'blue', value: null }] }, timeline)).toEqual(['blue'])
+  })
+
   it('patches a panel by its JSON', () => {
     const { json: own } = edited({ text, edits: [], path: b }).panel
     expect(changedLines(text, edit(text, { kind: 'json', path: b, json: own.replace('kept', 'other') }))).toEqual([
@@ -195,4 +213,13 @@ it('fills a new dashboard from left to right', () => {
 it('moves later rows down when a row grows', () => {
   const { text } = edited({ text: JSON.stringify(classic), edits: [{ kind: 'place', path: 'panels/1', place: [0, 0, 12, 11] }], path: '' })
   expect(JSON.parse(text).panels[3].gridPos.y).toBe(12)
+})
+
+it.each([
+  ['timeseries', 'palette-classic', 'stat', 'thresholds'],
+  ['stat', 'thresholds', 'piechart', 'palette-classic'],
+  ['stat', 'fixed', 'timeseries', 'fixed'],
+])('a %s coloured by %s becomes a %s coloured by %s', (type, mode, wanted, expected) => {
+  const text = JSON.stringify({ title: 'T', panels: [panel('a', 0, 0, { type, fieldConfig: { defaults: { color: { mode } } } })] })
+  expect(panelsOf(edit(text, { kind: 'panel', path: 'panels/0', type: wanted }))[0].field.colorMode).toBe(expected)
 })

@@ -219,12 +219,13 @@ it.each([
   expect([options.heatColors, options.legend?.isShown]).toEqual([colors, hasLegend])
 })
 
-describe('own dashboards', () => {
-  it('leave the series of alerts out of a job', () => {
-    const { panels } = open(jobDashboard('a', ['ALERTS', 'ALERTS_FOR_STATE', 'stock'], new Map()))
+describe('own dashboards', async () => {
+  const jobWith = (job, names, types) => jobDashboard(job, { names, types, labelsOf: async () => new Map() })
+  it('leave the series of alerts out of a job', async () => {
+    const { panels } = open(await jobWith('a', ['ALERTS', 'ALERTS_FOR_STATE', 'stock'], new Map()))
     expect(panels.filter(({ kind }) => kind !== 'row').map(({ title }) => title)).toEqual(['stock'])
   })
-  const job = jobDashboard('my app', ['up', 'took_seconds_bucket', 'took_seconds_sum', 'took_seconds_count', 'hits_total', 'a.b', 'size_bytes'], new Map([['a.b', { type: 'gauge', help: 'Help.' }]])) // prettier-ignore
+  const job = await jobWith('my app', ['up', 'took_seconds_bucket', 'took_seconds_sum', 'took_seconds_count', 'hits_total', 'a.b', 'size_bytes'], new Map([['a.b', { type: 'gauge', help: 'Help.' }]])) // prettier-ignore
   it.each([...ownDashboards.map(({ dashboard }) => dashboard), job].map((one) => [one.title, one]))('%s is drawn whole', (_, dashboard) => {
     const { panels, variables } = open(dashboard)
     const names = new Set(variables.map(({ name }) => name))

@@ -6,7 +6,7 @@ const file = (title, more = {}) => JSON.stringify({ uid: title, title, panels: [
 const own = { dashboard: { uid: 'own', title: 'Own', panels: [] }, needs: ['there'] }
 const jobs = {
   list: () => Promise.resolve(['app']),
-  metrics: (job) => Promise.resolve({ names: job === 'app' ? ['up'] : [], types: new Map() }),
+  metrics: (job) => Promise.resolve({ names: job === 'app' ? ['up'] : [], types: new Map(), labelsOf: async () => new Map() }),
 }
 
 function start(files) {

@@ -50,3 +50,19 @@ it('shows a machine once after it has got another label', () => {
   const samples = [...results('a', healthy, { rack: '1' }), ...results('a', { seen: 9, cpu: 1 })]
   expect(machinesOf(samples, [])).toMatchObject([{ state: 'up', usage: { cpu: { ratio: 0.1 } } }])
 })
+
+it.each([
+  ['web1:8080', ['web1:9100']],
+  ['WEB1', ['web1:9100']],
+  ['https://web1:8443/health', ['web1:9100']],
+  ['[::1]:8080', ['[::1]:9100']],
+  ['db:5432', ['10.0.0.1:9100']],
+  ['web10:8080', []],
+  ['proxy:8080', []],
+  ['proxy:9101', ['proxy:9101']],
+  [undefined, []],
+])('an alert of %s is shown beside %j', (instance, expected) => {
+  const samples = ['web1:9100', '[::1]:9100', '10.0.0.1:9100', 'proxy:9101', 'proxy:9102'].flatMap((one) => results(one, healthy))
+  const machines = machinesOf([...samples, ...results('10.0.0.1:9100', { name: 1 }, { nodename: 'db' })], [alert({ instance, job: 'app' })])
+  expect(machines.filter(({ alerts }) => alerts.length > 0).map((one) => one.instance)).toEqual(expected)
+})

@@ -2,20 +2,19 @@
 import { createHash } from 'node:crypto'
 import type { RuleGroupStatus, TargetMetadata } from '../../../../protocols/bus/status.ts'
 import type { DashboardData, DashboardList } from '../../../../protocols/http/dashboards.ts'
-import type { Matcher } from '../../../model/matcher.ts'
 import { success } from '../../edge/envelope.ts'
 import type { ApiRequest, Route } from '../../edge/routes.ts'
 import type { DashboardEditing } from './edit-routes.ts'
+import type { LabelLookups } from './label-lookups.ts'
 import type { EdgeOf } from '../prometheus-edge.ts'
 import type { Scope } from '../../../model/scope.ts'
 
 /** The data that decides which built-in dashboards exist, and what they contain. */
-export type DashboardSource = Readonly<{
-  ruleGroups: () => Promise<readonly RuleGroupStatus[]>
-  /** Values of a label in all matching series. */
-  labelValues: (label: string, matchers: readonly Matcher[]) => Promise<readonly string[]>
-  metadata: () => Promise<readonly TargetMetadata[]>
-}>
+export type DashboardSource = LabelLookups &
+  Readonly<{
+    ruleGroups: () => Promise<readonly RuleGroupStatus[]>
+    metadata: () => Promise<readonly TargetMetadata[]>
+  }>
 
 export interface DashboardsBackend {
   /** @param metrics returns only dashboards with at least one of these metrics, sorted by their number; [] for all dashboards. */

@@ -32,7 +32,8 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
   const unit = useUnit(exprs)
   const [savedUid, setSavedUid] = useState('')
   const add = async (): Promise<void> => {
-    const edit = { kind: 'add', title: title.trim(), type, unit, exprs } as const
+    // Grafana has no unit for seconds since 1970, and the axis of a heat map has the unit of its buckets, which the server finds
+    const edit = { kind: 'add', title: title.trim(), type, unit: unit === 'time' || type === 'heatmap' ? '' : unit, exprs } as const
     const saved = await (uid === '' ? saveAsNew(tenant, '', dashboardTitle.trim(), [edit]) : addTo(uid, edit))
     remember('dashboard', saved)
     setSavedUid(saved)

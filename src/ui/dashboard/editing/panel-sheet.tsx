@@ -46,7 +46,7 @@ export function PanelSettings({ draft, source: { path, type, queries }, panel, p
         <KindField type={type} set={(wanted) => draft.apply({ kind: 'panel', path, type: wanted })} />
         <TextField
           label="Unit"
-          value={panel.field.unit ?? ''}
+          value={panel.options.yUnit ?? panel.field.unit ?? ''}
           suggestions="units"
           isBusy={isBusy}
           set={(unit) => draft.type({ kind: 'panel', path, unit: unit.trim() })}

@@ -8,7 +8,7 @@ import type { Cell } from '../reduce.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
 
-type Bar = Readonly<{ name: string; value: Cell; item: Item }>
+type Bar = Readonly<{ name: string; shortName?: string; value: Cell; item: Item }>
 
 const barsMax = 100
 
@@ -18,14 +18,14 @@ function Bars({ bars, count, linking }: { bars: readonly Bar[]; count: number; l
   const most = Math.max(0, largest(numbers))
   return (
     <div class="bars" tabIndex={0} role="group" aria-label="Values">
-      {bars.map(({ name, value, item }, i) => {
+      {bars.map(({ name, shortName = name, value, item }, i) => {
         const { min, max } = rangeOf({ min: 0, max: most || 1, ...item.display }, [])
         const { text, color } = shownValue(value, item.display, { min, max }, item.index, colors.theme)
         const share = typeof value === 'number' ? Math.max(0, Math.min(1, (value - min) / (max - min || 1))) : 0
         return (
           <div key={i} class="bar-of">
             <span class="text" title={name.slice(0, 1000)}>
-              {name.slice(0, 200)}
+              {shortName.slice(0, 200)}
             </span>
             <span class="track">
               <i style={{ width: `${share * 100}%`, background: visible(color, colors.theme, 3) || colors.main }} />

@@ -1,7 +1,8 @@
 // Draws values as arcs on a scale. The rim shows the thresholds.
 import type { FieldData } from '../../../../protocols/http/dashboards.ts'
+import { largest } from '../../graphs/extremes.ts'
 import { visible } from '../colors.ts'
-import { rangeOf, shownValue, singlesOf, type Range } from '../fields.ts'
+import { shownValue, singlesOf, type Range } from '../fields.ts'
 import { choiceOf, Linked } from './data-links.tsx'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
@@ -11,15 +12,14 @@ const [fromDegrees, toDegrees] = [-120, 120]
 export default function GaugePanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
   const { singles, count } = singlesOf(panel, answer.frames)
+  // Without a maximum, the gauges share one scale, so that their arcs can be compared
+  const most = largest(singles.flatMap(({ value }) => (typeof value === 'number' && Number.isFinite(value) ? [value] : [])))
   return (
     <div class="stats gauges">
-      {singles.map(({ name, value, item }, i) => {
+      {singles.map(({ name, shortName, value, item }, i) => {
         const display =
           item.display.max === undefined && item.display.unit === 'percentunit' ? { max: 1, min: 0, ...item.display } : item.display
-        const all = rangeOf(
-          { min: 0, ...display, ...(display.max === undefined && { max: Math.max(100, typeof value === 'number' ? value : 0) }) },
-          [],
-        )
+        const all = { min: display.min ?? 0, max: display.max ?? Math.max(100, most) }
         const { text, color } = shownValue(value, display, all, item.index, colors.theme)
         const share = typeof value === 'number' && Number.isFinite(value) ? (value - all.min) / (all.max - all.min || 1) : 0
         return (
@@ -36,7 +36,11 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
                 {text}
               </Linked>
             </b>
-            {(singles.length > 1 || panel.title === '') && <span class="name-of">{name.slice(0, 200)}</span>}
+            {(singles.length > 1 || panel.title === '') && (
+              <span class="name-of" title={name.slice(0, 1000)}>
+                {shortName.slice(0, 200)}
+              </span>
+            )}
           </div>
         )
       })}

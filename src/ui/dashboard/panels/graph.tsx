@@ -2,6 +2,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
 import { largest } from '../../graphs/extremes.ts'
+import { tickSteps } from '../../graphs/ticks.ts'
 import { timeText } from '../../text.ts'
 import { fitted, inChosenZone, timeTicks, zoomBy } from '../../parts/canvas.ts'
 import { choiceOf } from './data-links.tsx'
@@ -12,9 +13,6 @@ import type { PanelProps } from './props.ts'
 import { drawThresholds } from './thresholds.ts'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
-
-const powersOfTwo = Array.from({ length: 70 }, (_, i) => 2 ** i)
-const isBinary = (unit = ''): boolean => /^([kmgtp]?(bytes|bits)|bin[Bb]ps)$/.test(unit)
 
 const keyOf = ({ item: { frame, field, name } }: Line): string => JSON.stringify([frame.ref, field.name, field.labels, name])
 
@@ -54,7 +52,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
       ({ cursor: { idx, left = 0, top = 0 } }: uPlot) => {
         if (pointer.current === null) return
         pointer.current = { left, top }
-        setPointed(typeof idx === 'number' ? { at: idx, left, top, near } : null)
+        setPointed(typeof idx === 'number' ? { at: idx, left: made.over.offsetLeft + left, top, near } : null)
       },
     ]
     // uPlot swallows the click that ends a zoom
@@ -113,6 +111,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
 }
 
 const pointedMax = 12
+const tooltipPxMin = 200
 
 /** Events near this time: within a hundredth of the range. */
 function eventsAt(marks: readonly Mark[], times: readonly number[], at: number): readonly string[] {
@@ -142,14 +141,16 @@ function Pointed({
     .map((line, i) => ({ line, i, value: line.values[pointed.at] }))
     .filter((row): row is { line: Line; i: number; value: number } => typeof row.value === 'number')
     .sort((a, b) => Number(b.i === pointed.near) - Number(a.i === pointed.near) || b.value - a.value)
-  const isRight = pointed.left > width / 2
-  const place = isRight ? { right: `${Math.max(0, width - pointed.left - 40)}px` } : { left: `${pointed.left + 76}px` }
+  // On the side of the pointer that has more room. In a narrow panel, the tooltip covers the pointer instead of leaving the panel
+  const side = pointed.left > width / 2 ? 'right' : 'left'
+  const marginPx = Math.max(0, Math.min(width - tooltipPxMin, (side === 'right' ? width - pointed.left : pointed.left) + 12))
+  const place = { [side]: `${marginPx}px`, maxWidth: `${width - marginPx}px` }
   return (
     <div class="pointed" style={place}>
       <b>{timeText(time * 1000)}</b>
       {rows.slice(0, pointedMax).map(({ line, i, value }) => (
-        <span key={i} class={i === pointed.near ? 'near' : ''}>
-          <i style={{ background: line.color }} /> <span class="text">{line.item.name.slice(0, 200)}</span>{' '}
+        <span key={i} class={i === pointed.near ? 'nearest' : ''}>
+          <i style={{ background: line.color }} /> <span class="text">{line.item.shortName.slice(0, 200)}</span>{' '}
           <b>{withUnit(value, line.item.display.unit, line.item.display.decimals)}</b>
         </span>
       ))}
@@ -184,8 +185,7 @@ function optionsOf(
       ...(i > 0 && { grid: { show: false } }),
       ...(display.axisLabel !== undefined && { label: display.axisLabel, labelSize: 18, labelFont: '11px system-ui, sans-serif' }),
       size: (_self, texts) => 20 + 6.6 * Math.max(3, largest((texts ?? []).map((text) => text.length))),
-      // For binary units, the ticks are powers of two
-      ...(isBinary(display.unit) && { incrs: powersOfTwo }),
+      ...((display.logBase ?? 0) === 0 && { incrs: tickSteps(display.unit) }),
       values: (_self, ticks) => axisTexts(ticks, display),
     }
   })

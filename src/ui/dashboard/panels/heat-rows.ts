@@ -14,7 +14,7 @@ type Bucket = Readonly<{ edge: number; isNumeric: boolean; name: string; histogr
 
 const spans = 24
 
-const edgeOf = (name: string): number => (/inf/i.test(name) ? Infinity : Number.parseFloat(name))
+const edgeOf = (name: string): number => (/\binf(inity)?\b/i.test(name) ? Infinity : Number.parseFloat(name))
 const countOf = (value: unknown): number => (typeof value === 'number' && Number.isFinite(value) ? value : 0)
 const byEdge = (a: Bucket, b: Bucket): number => a.edge - b.edge
 
@@ -45,10 +45,10 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
   const seconds = times.map((ms) => ms / 1000)
   const unit = panel.options.yUnit ?? items[0]?.display.unit
   if (panel.options.countsItself !== true) {
-    const nameOf = new Map(items.map((item): [Item['field'], string] => [item.field, item.name]))
+    const nameOf = new Map(items.map((item): [Item['field'], string] => [item.field, item.shortName]))
     const rows = fields.map(({ field, frame }, i): Bucket => {
       const { le, ...labels } = field.labels
-      const name = nameOf.get(field) ?? ''
+      const name = le === '+Inf' ? le : (nameOf.get(field) ?? '')
       const histogram = JSON.stringify([frame.ref, labels])
       return { edge: edgeOf(le ?? name), isNumeric: Number.isFinite(Number(le ?? name)), name, histogram, counts: columns[i]!.map(countOf) }
     })

@@ -1,6 +1,7 @@
 // Converts series to columns for uPlot: negated or stacked if wanted, each with the scale for its unit.
 import type { FieldData } from '../../../../protocols/http/dashboards.ts'
 import { largest, smallest } from '../../graphs/extremes.ts'
+import { durationTicks } from '../../graphs/ticks.ts'
 import type { Theme } from '../colors.ts'
 import { colorFor, rangeOf, type Item } from '../fields.ts'
 import { joined } from '../frames.ts'
@@ -102,7 +103,7 @@ export function axisRange(display: FieldData, hasGround: boolean, min: number | 
 export function axisTexts(ticks: readonly (number | null)[], { unit, decimals }: FieldData): string[] {
   const texts = (digits?: number): string[] => ticks.map((tick) => (tick === null ? '' : withUnit(tick, unit, digits)))
   const isClear = (found: readonly string[]): boolean => new Set(found).size === found.length
-  const plain = texts()
+  const plain = durationTicks(ticks, unit) ?? texts()
   if (isClear(plain) || ticks.includes(null)) return plain
   for (let digits = decimals ?? 1; digits <= 6; digits++) {
     const found = texts(digits)

@@ -8,11 +8,11 @@ import { usePageColors } from '../theme-colors.ts'
 export default function PiePanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
   const { singles, count, total } = singlesOf(panel, answer.frames)
-  const slices = singles.flatMap(({ name, value, item }, i) => {
+  const slices = singles.flatMap(({ name, shortName, value, item }, i) => {
     if (typeof value !== 'number' || !(value > 0)) return []
     const display = { colorMode: 'palette-classic', ...item.display }
     const { text, color } = shownValue(value, display, { min: 0, max: 100 }, i, colors.theme, 3)
-    return [{ name, value, item, text, color: visible(color, colors.theme, 3) || colors.main }]
+    return [{ name, shortName, value, item, text, color: visible(color, colors.theme, 3) || colors.main }]
   })
   let from = 0
   return (
@@ -25,9 +25,12 @@ export default function PiePanel({ panel, answer, linking }: PanelProps) {
         })}
       </svg>
       <ul tabIndex={0} aria-label="Shares">
-        {slices.map(({ name, value, item, text, color }, i) => (
+        {slices.map(({ name, shortName, value, item, text, color }, i) => (
           <li key={i}>
-            <i style={{ background: color }} /> <span class="text">{name.slice(0, 200)}</span>{' '}
+            <i style={{ background: color }} />{' '}
+            <span class="text" title={name.slice(0, 1000)}>
+              {shortName.slice(0, 200)}
+            </span>{' '}
             <b>
               <Linked choice={choiceOf(item, value, { name })} linking={linking}>
                 {text}

@@ -10,7 +10,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const { singles, count } = singlesOf(panel, answer.frames)
   const { orientation = 'auto' } = panel.options
   return (
-    <div class={`stats ${orientation}`}>
+    <div class={`stats ${orientation === 'horizontal' ? 'horizontal' : ''}`}>
       {singles.map((single, i) => (
         <Stat key={i} single={single} panel={panel} linking={linking} isAlone={singles.length === 1} colors={colors} />
       ))}
@@ -22,7 +22,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
 type StatProps = Pick<PanelProps, 'panel' | 'linking'> & Readonly<{ single: Single; isAlone: boolean; colors: PageColors }>
 
 function Stat({ single, panel, linking, isAlone, colors }: StatProps) {
-  const { name, value, item } = single
+  const { name, shortName, value, item } = single
   const { colorMode = 'value', graphMode = 'area', textMode = 'auto' } = panel.options
   const isFilled = colorMode.startsWith('background')
   const { text, color } = shownValue(
@@ -35,14 +35,18 @@ function Stat({ single, panel, linking, isAlone, colors }: StatProps) {
     item.field.kind,
   )
   const showsName = textMode === 'name' || textMode === 'value_and_name' || (textMode === 'auto' && !isAlone)
-  const large = textMode === 'name' ? name : textMode === 'none' ? '' : text
+  const large = textMode === 'name' ? shortName : textMode === 'none' ? '' : text
   const style = {
     '--length': String(Math.max(4, large.length)),
     ...(color !== '' && colorMode !== 'none' && (isFilled ? { background: color, color: inkOn(color) } : { color })),
   }
   return (
     <div class="stat" style={style}>
-      {showsName && textMode !== 'name' && <span class="name-of">{name.slice(0, 200)}</span>}
+      {showsName && textMode !== 'name' && (
+        <span class="name-of" title={name.slice(0, 1000)}>
+          {shortName.slice(0, 200)}
+        </span>
+      )}
       <b>
         <Linked choice={choiceOf(item, value)} linking={linking}>
           {large.slice(0, 300) || (item.display.links === undefined ? '' : '↗')}

@@ -20,7 +20,7 @@ export default function TimelinePanel({ panel, answer, shown }: PanelProps) {
       {rows.slice(0, rowsMax).map((item, i) => (
         <div key={i} class="row-of">
           <span class="text" title={item.name.slice(0, 1000)}>
-            {item.name.slice(0, 200)}
+            {item.shortName.slice(0, 200)}
           </span>
           <span class="spans">
             {spansOf(item, panel.options.mergesValues !== false, colors.theme).map(({ text, color, fromMs, toMs }) => {

@@ -67,12 +67,12 @@ export function OneMetric({ metric }: { metric: Metric }) {
             </span>
           )}
           {filters.map((one) => (
-            <Button key={one.name} title="Take this filter away" onClick={() => release(one)}>
+            <Button key={one.name} title="Remove this filter" onClick={() => release(one)}>
               {matchersText([one])} ×
             </Button>
           ))}
           {by !== '' && (
-            <Button title="Together again" onClick={() => setBy('')}>
+            <Button title="Remove this grouping" onClick={() => setBy('')}>
               by {by} ×
             </Button>
           )}
@@ -130,7 +130,7 @@ function LabelValues({ name, metric, filters, isSplit, split, keep }: ValuesProp
         )}
       </div>
       {values.slice(0, valuesMax).map(({ metric: own, value }) => (
-        <Button key={own[name]} class="value" title="Keep this one alone" onClick={() => keep(name, own[name] ?? '')}>
+        <Button key={own[name]} class="value" title="Filter by this value" onClick={() => keep(name, own[name] ?? '')}>
           <span class="name">{own[name]?.slice(0, 200) ?? '(none)'}</span> <span class="quiet">{value[1]} series</span>
         </Button>
       ))}

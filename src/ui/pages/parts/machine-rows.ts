@@ -61,7 +61,14 @@ const targetLabels = (labels: LabelSet): LabelSet => Object.fromEntries(Object.e
 const keyOf = (labels: LabelSet): string => JSON.stringify(targetLabels(labels))
 const instanceOf = (labels: LabelSet): string => labels['instance'] ?? labels['job'] ?? ''
 
-/** The worst first. @param firing each machine gets those with its `instance`, in this order. */
+/** The host in `web1`, `web1:8080`, `[::1]:8080` or `https://web1/health`. */
+export const hostOf = (instance: string): string =>
+  instance
+    .replace(/^\w+:\/\/([^/?#]*).*/, '$1')
+    .replace(/^(\[.*\]|[^:]*):\d+$/, '$1')
+    .toLowerCase()
+
+/** The worst first. @param firing each machine gets those with its `instance` or its host, in this order. */
 export function machinesOf(samples: readonly MachineSample[], firing: readonly Row[]): readonly Machine[] {
   const results = Map.groupBy(samples, ({ metric }) => metric[tag])
   const resultOf = (name: keyof typeof expressions): readonly MachineSample[] => results.get(name) ?? []
@@ -74,7 +81,18 @@ export function machinesOf(samples: readonly MachineSample[], firing: readonly R
   const byInstance = Map.groupBy(machines.values(), ({ instance }) => instance)
   const ownersOf = (labels: LabelSet): readonly Machine[] => closest(byInstance.get(instanceOf(labels)) ?? [], labels)
   for (const { metric } of resultOf('name')) for (const machine of ownersOf(metric)) machine.hostname = metric['nodename'] ?? ''
-  for (const row of firing) for (const machine of ownersOf(row.alert.labels)) machine.alerts.push(row)
+  const byHost = Map.groupBy(machines.values(), ({ instance }) => hostOf(instance))
+  const byHostname = Map.groupBy(machines.values(), ({ hostname }) => hostname.toLowerCase())
+  const hostsOf = (labels: LabelSet): readonly Machine[] => {
+    const host = hostOf(labels['instance'] ?? '')
+    const found = host === '' ? [] : closest(byHost.get(host) ?? byHostname.get(host) ?? [], labels)
+    // Several node exporters at one address are behind tunnels or a proxy, so the address identifies no machine
+    return found.every(({ instance }) => instance === found[0]!.instance) ? found : []
+  }
+  for (const row of firing) {
+    const { labels } = row.alert
+    for (const machine of byInstance.has(instanceOf(labels)) ? ownersOf(labels) : hostsOf(labels)) machine.alerts.push(row)
+  }
   for (const namesakes of byInstance.values()) {
     if (namesakes.length === 1) continue
     const common = commonLabels(namesakes.map(({ labels }) => labels))

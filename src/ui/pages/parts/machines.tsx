@@ -11,6 +11,7 @@ import type { Row } from './alert-rows.ts'
 import {
   alertLevel,
   byName,
+  hostOf,
   machinesOf,
   machinesQuery,
   resources,
@@ -55,7 +56,7 @@ export function Machines({ firing }: { firing: readonly Row[] }) {
       </div>
       <LoadBoundary of={[loaded]} />
       {chosen.length > 0 && <MachineTable machines={chosen.slice(0, rowsMax)} />}
-      {chosen.length === 0 && <p class="hint">No machine fits the filter.</p>}
+      {chosen.length === 0 && <p class="hint">No machine matches the filter.</p>}
       {chosen.length > rowsMax && (
         <p>
           <Button onClick={() => setRowsMax(rowsMax + moreRows)}>Show {countText(Math.min(moreRows, chosen.length - rowsMax))} more</Button>
@@ -122,15 +123,22 @@ function MachineRow({ machine }: { machine: Machine }) {
           <a key={i} href={alertLink(row.alert.labels)}>
             <State of={alertLevel(row)}>
               {row.alert.labels['alertname']}
+              {sourceOf(row, instance)}
               {row.fate !== 'active' && ` (${row.fate})`}
             </State>
           </a>
         ))}
-        {alerts.length > alertsMax && <a href={`alerts?${search}`}>{countText(alerts.length - alertsMax)} more</a>}
+        {alerts.length > alertsMax && (
+          <a href={`alerts?${formOf({ search: hostOf(instance) }).toString()}`}>{countText(alerts.length - alertsMax)} more</a>
+        )}
       </td>
     </tr>
   )
 }
+
+/** Names the job of an alert from another port, so that `TargetDown` is not read as the state of the machine. */
+const sourceOf = ({ alert: { labels } }: Row, instance: string): string =>
+  (labels['instance'] ?? instance) === instance ? '' : ` in ${labels['job'] ?? labels['instance']!}`
 
 function UsageCell({ machine, resource }: { machine: Machine; resource: Resource }) {
   const usage = machine.usage[resource]

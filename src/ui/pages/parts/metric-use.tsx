@@ -1,9 +1,11 @@
 // Shows who uses a metric, and the relabelling rule that would drop it.
 import { useState } from 'preact/hooks'
 import type { MetricUse, MetricUseData } from '../../../../protocols/http/cardinality-responses.ts'
+import type { TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
 import { copyText } from '../../browser/copy.ts'
 import { Button, Long, State } from '../../parts/elements.tsx'
 import { dropRule } from '../../queries/relabel-rule.ts'
+import { useApi } from '../../server/load.ts'
 import { agoText, clockText } from '../../text.ts'
 
 export const isUnused = ({ rules, dashboards, queriedMs, isGenerated }: MetricUse): boolean =>
@@ -34,9 +36,16 @@ export function MetricUses({ data, job }: { data: MetricUseData; job: string }) 
   )
 }
 
+/** @param job a value of the label `job`, which need not be the name of a scrape job; '' for all series. */
 export function DropRule({ metrics, job }: { metrics: readonly string[]; job: string }) {
-  const rule = dropRule(metrics)
   const [copied, setCopied] = useState('')
+  const loaded = useApi<TargetsOverview>(job === '' ? '' : 'api/v1/targets/overview', { search: job })
+  if (job !== '' && loaded.state === 'loading') return null
+  const scrapeJobs = (loaded.answer?.data.pools ?? [])
+    .filter(({ targets }) => targets.some(({ labels }) => labels['job'] === job))
+    .map(({ name }) => name)
+  // A scrape job with another name may have the targets of several jobs
+  const rule = dropRule(metrics, scrapeJobs.length === 1 && scrapeJobs[0] === job ? '' : job)
   return (
     <>
       <pre>{rule}</pre>
@@ -45,7 +54,9 @@ export function DropRule({ metrics, job }: { metrics: readonly string[]; job: st
           {copied === rule ? 'Copied' : 'Copy the rule'}
         </Button>{' '}
         <span class="quiet">
-          Add it to {job === '' ? 'the scrape jobs' : `the scrape job ${job}`}, or as write_relabel_configs to a sender of remote write.
+          {scrapeJobs.length === 0
+            ? 'Add it to the scrape jobs that collect these series, or as write_relabel_configs to their sender of remote write.'
+            : `Add it to the scrape job${scrapeJobs.length === 1 ? '' : 's'} ${scrapeJobs.join(', ')}.`}{' '}
           Stored series leave the memory within three hours.
         </span>
       </p>

@@ -180,3 +180,17 @@ it.each([
   const { rows } = heatOf({ panel: heat, answer: { items: itemsOf(heat, frames) } })
   expect(rows.map(({ name, counts }) => `${name}: ${counts.join()}`).join('; ')).toBe(expected)
 })
+
+it.each([
+  [[{ __name__: 'up', instance: 'a', job: 'x' }, { __name__: 'up', instance: 'b', job: 'y' }], '', ['a', 'b']],
+  [[{ host: 'a', cpu: '0' }, { host: 'a', cpu: '1' }, { host: 'b', cpu: '1' }], '', ['a cpu=0', 'a cpu=1', 'b cpu=1']],
+  [[{ __name__: 'free', host: 'a' }, { __name__: 'used', host: 'a' }], '', ['free', 'used']],
+  [[{ __name__: 'up', host: 'a' }], '', ['up{host="a"}']],
+  [[{ host: 'a' }, { host: 'b' }], 'on {{host}}', ['on a', 'on b']],
+])('%j with the legend %j have the short names %j', (all, legend, expected) => {
+  const names = all.map((labels) => legendOf({ expr: '', legend }, labels, ''))
+  const frames = all.map((labels, i) => ({ ref: 'A', fields: [{ name: 'Value', kind: 'number', values: [1], labels, legend: names[i] }] }))
+  const { singles } = singlesOf(panel(), frames)
+  // Overrides and links use the whole name, as in Grafana
+  expect([singles.map(({ shortName }) => shortName), singles.map(({ name }) => name)]).toEqual([expected, names])
+}) // prettier-ignore

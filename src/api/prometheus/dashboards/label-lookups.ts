@@ -1,0 +1,25 @@
+// The labels that dashboards are generated from, in all local samples.
+import { Cancel } from '../../../base/cancel.ts'
+import type { Matcher } from '../../../model/matcher.ts'
+import { maxTimeMs, minTimeMs } from '../parameters.ts'
+import type { SeriesBackend, SeriesQuery } from '../series-routes.ts'
+
+export type LabelLookups = Readonly<{
+  labelNames: (matchers: readonly Matcher[]) => Promise<readonly string[]>
+  /** Values of a label in all matching series. @param limit the storage may stop after this many; 0 for no limit. */
+  labelValues: (label: string, matchers: readonly Matcher[], limit?: number) => Promise<readonly string[]>
+}>
+
+export function labelLookups(series: SeriesBackend): LabelLookups {
+  const queryOf = (matchers: readonly Matcher[], limit = 0): SeriesQuery => ({
+    matchers: matchers.length === 0 ? [] : [matchers],
+    startMs: minTimeMs,
+    endMs: maxTimeMs,
+    limit,
+    skipsBucket: true,
+  })
+  return {
+    labelNames: async (matchers) => (await series.labelNames(queryOf(matchers), new Cancel())).values,
+    labelValues: async (label, matchers, limit) => (await series.labelValues(label, queryOf(matchers, limit), new Cancel())).values,
+  }
+}

@@ -1,0 +1,73 @@
+// The settings that each kind of panel needs to show the right values, here and in Grafana.
+import { recordOf, textOf, type Json } from '../json.ts'
+import { mutable, objectAt, type EditablePanel, type Mutable } from './format.ts'
+
+/** Tables need the newest value of each series as a row, and heat maps need buckets. All other kinds need series. */
+export const queryFormats: ReadonlyMap<string, Json> = new Map([
+  ['table', { format: 'table', instant: true, range: false }],
+  ['heatmap', { format: 'heatmap', instant: undefined, range: undefined }],
+])
+
+const allGreen = { mode: 'absolute', steps: [{ color: 'green', value: null }] }
+const redBelowOne = {
+  mode: 'absolute',
+  steps: [
+    { color: 'red', value: null },
+    { color: 'green', value: 1 },
+  ],
+}
+/** For the kinds that are coloured by value. Without thresholds, values from 80 on would be red, and the states 0 and 1 both green. */
+const defaultThresholds: ReadonlyMap<string, Json> = new Map<string, Json>([
+  ['stat', allGreen],
+  ['gauge', allGreen],
+  ['bargauge', allGreen],
+  ['state-timeline', redBelowOne],
+])
+
+export function changeType(panel: EditablePanel, type: string): void {
+  const previous = panel.type
+  const needsSeries = queryFormats.has(previous) || type === 'timeseries' || type === 'state-timeline'
+  const wanted = queryFormats.get(type) ?? (needsSeries ? { format: undefined, instant: undefined, range: undefined } : {})
+  for (const { spec } of panel.queries) Object.assign(spec, wanted)
+  // Set before the type: a heat map without options is one of Grafana 8, which takes the counts of buckets for observations
+  if (type === 'heatmap') panel.options()['calculate'] = false
+  panel.type = type
+  if (type === 'heatmap') inferBucketUnit(panel)
+  else changeColors(panel, previous)
+}
+
+function changeColors(panel: EditablePanel, previous: string): void {
+  const defaults = panel.fieldDefaults()
+  const thresholds = defaultThresholds.get(panel.type)
+  const isUnchanged = JSON.stringify(defaults['thresholds']) === JSON.stringify(defaultThresholds.get(previous))
+  if (defaults['thresholds'] === undefined || isUnchanged) defaults['thresholds'] = structuredClone(thresholds)
+  // With the other mode, a number would ignore its thresholds, and all lines or slices would have one colour
+  const color = mutable(defaults['color'])
+  if (thresholds !== undefined && color['mode'] === 'palette-classic') color['mode'] = 'thresholds'
+  if (['timeseries', 'piechart'].includes(panel.type) && color['mode'] === 'thresholds') color['mode'] = 'palette-classic'
+}
+
+const bucketUnits: Readonly<Record<string, string>> = { seconds: 's', milliseconds: 'ms', bytes: 'bytes' }
+
+const bucketUnitOf = ({ queries }: EditablePanel): string =>
+  bucketUnits[/_(seconds|milliseconds|bytes)(_bucket)?\b/.exec(textOf(queries[0]?.spec['expr']))?.[1] ?? ''] ?? ''
+
+/** Gives the axis of a heat map the unit in its histogram's name, unless it has a unit. */
+function inferBucketUnit(panel: EditablePanel): void {
+  const unit = bucketUnitOf(panel)
+  if (unit !== '' && textOf(recordOf(panel.options()['yAxis'])['unit']) === '') setUnit(panel, unit)
+}
+
+/** The kind of a new panel may be chosen before its expression is typed. */
+export function setExpression(panel: EditablePanel, query: Mutable, expr: string): void {
+  const unitBefore = bucketUnitOf(panel)
+  query['expr'] = expr
+  if (panel.type === 'heatmap' && unitBefore === '') inferBucketUnit(panel)
+}
+
+/** A heat map's unit is that of the bounds of its buckets, not that of their counts. */
+export function setUnit(panel: EditablePanel, unit: string): void {
+  if (panel.type === 'heatmap') objectAt(panel.options(), 'yAxis')['unit'] = unit || undefined
+  // An axis without a unit falls back on that of the values
+  if (panel.type !== 'heatmap' || unit === '') panel.setUnit(unit)
+}

@@ -1,0 +1,50 @@
+// What the dashboard of a job knows about its metrics, and the parts of expressions that all its panels use.
+import type { Metric } from '../../../protocols/http/metric-types.ts'
+
+/** A label with more values would give more lines than a small graph can show. */
+export const labelValuesMax = 10
+/** Labels that say how something went are worth more lines. */
+export const statusValuesMax = 20
+
+/** By label, its values. Of a label with more than `statusValuesMax` values, some may be missing. */
+export type LabelValues = ReadonlyMap<string, readonly string[]>
+
+export type JobMetrics = Readonly<{
+  names: readonly string[]
+  /** Metadata by metric. The type is `counter`, `gauge`, `histogram`, `summary` or ''. */
+  types: ReadonlyMap<string, Readonly<{ type: string; help: string }>>
+  /** The labels of the job's series with this name, without those of its targets. */
+  labelsOf: (name: string) => Promise<LabelValues>
+}>
+
+export type LabelledMetric = Metric & Readonly<{ labels: LabelValues }>
+
+export const isStatus = (label: string): boolean => /(^|[_.])(code|status|state|result|outcome)$|^statusCode$/.test(label)
+
+/** `le` and `quantile` are no properties of what is measured, and the series `_count` has neither. */
+export const withLabels = async (metric: Metric, { labelsOf }: JobMetrics): Promise<LabelledMetric> => ({
+  ...metric,
+  labels: await labelsOf(metric.hasBuckets || metric.type === 'summary' ? `${metric.name}_count` : metric.name),
+})
+
+/** The series of a job on the chosen instances. */
+export function selectorOf(job: string, name: string, ...more: readonly string[]): string {
+  const matchers = [`job=${JSON.stringify(job)}`, 'instance=~"$instance"', ...more].join(', ')
+  return /^[a-zA-Z_:][\w:]*$/.test(name) ? `${name}{${matchers}}` : `{${JSON.stringify(name)}, ${matchers}}`
+}
+
+export const rateOf = (...selector: Parameters<typeof selectorOf>): string => `rate(${selectorOf(...selector)}[$__rate_interval])`
+
+export const labelText = (label: string): string => (/^[a-zA-Z_]\w*$/.test(label) ? label : JSON.stringify(label))
+
+export const aggregated = (operator: 'sum' | 'avg', labels: readonly string[], expr: string): string =>
+  labels.length === 0 ? `${operator}(${expr})` : `${operator} by (${labels.map(labelText).join(', ')}) (${expr})`
+
+export function quantileOf(job: string, { name, hasBuckets }: Metric, quantile: number, by: readonly string[]): string {
+  const buckets = hasBuckets ? aggregated('sum', ['le', ...by], rateOf(job, `${name}_bucket`)) : aggregated('sum', by, rateOf(job, name))
+  return `histogram_quantile(${quantile}, ${buckets})`
+}
+
+/** The mean of a summary's observations. */
+export const meanOf = (job: string, { name }: Metric, by: readonly string[]): string =>
+  ['_sum', '_count'].map((suffix) => aggregated('sum', by, rateOf(job, name + suffix))).join(' / ')

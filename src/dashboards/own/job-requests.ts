@@ -1,0 +1,88 @@
+// The first row of a job's dashboard: the rate, errors and duration of its requests, if the names of its metrics reveal them.
+import type { Metric } from '../../../protocols/http/metric-types.ts'
+import { graph, type Row } from './build.ts'
+import { aggregated, isStatus, labelText, meanOf, quantileOf, rateOf, withLabels } from './job-metrics.ts'
+import type { JobMetrics, LabelledMetric } from './job-metrics.ts'
+
+const countSuffix = /[_.](requests?|responses?|calls|handled)(_count)?(_total)?$/
+const durationSuffix = /[_.](((requests?|responses?|calls?|handling)([_.](duration|latency|time))?|(?<=server[_.])duration)_(milli)?seconds|request\.duration)$/ // prettier-ignore
+const errorSuffix = /[_.](requests?_)?(errors|failures|failed)_total$/
+
+/** Values of a status label that mean a failure of the server: in HTTP, in gRPC, and in words. */
+const failures = '5..|Unknown|DeadlineExceeded|Unimplemented|Internal|Unavailable|DataLoss'
+const failureWords = '(?i).*(error|fail).*'
+/** Values by which a label shows that it is about success, even before the first failure. */
+const knownStatus = /^([1-5](\d\d|xx)|OK)$/
+const knownWord = /^(ok|success(ful)?|succeeded)$|error|fail/i
+
+/** The requests that a program serves come before those that it sends. */
+const rankOf = ({ name }: Metric): number => (/client|upstream|outgoing/.test(name) ? 2 : /http|grpc|server/.test(name) ? 0 : 1)
+const candidatesMax = 5
+
+/** Null if no metric is about requests. */
+export async function requestsRow(job: string, metrics: readonly Metric[], source: JobMetrics): Promise<Row | null> {
+  const isCount = ({ name, type }: Metric): boolean => type === 'counter' && countSuffix.test(name)
+  const isDuration = ({ name, type }: Metric): boolean => (type === 'histogram' || type === 'summary') && durationSuffix.test(name)
+  const prefixOf = (metric: Metric): string => metric.name.replace(isDuration(metric) ? durationSuffix : countSuffix, '')
+  const candidates = metrics.filter((one) => isCount(one) || isDuration(one)).sort((a, b) => rankOf(a) - rankOf(b))
+  for (const [prefix, own] of [...Map.groupBy(candidates, prefixOf)].slice(0, candidatesMax)) {
+    // A histogram counts its observations too, and may be the only metric with the status
+    const ordered = [...own.filter(isCount), ...own.filter(isDuration)]
+    const labelled = await Promise.all(ordered.map((one) => withLabels(one, source)))
+    const count = labelled.find((one) => statusOf(one) !== null) ?? labelled[0]!
+    const errors = metrics.find(
+      ({ name, type }) => type === 'counter' && errorSuffix.test(name) && name.replace(errorSuffix, '') === prefix,
+    )
+    const panels = [ratePanel(job, count), ...errorPanels(job, count, errors), ...durationPanels(job, own.find(isDuration))]
+    // A counter alone, such as node_nfs_requests_total, rarely is the main work of a job
+    if (panels.length > 1 || prefix.includes('http'))
+      return { title: 'Requests', panels: panels.map((panel) => ({ ...panel, width: 24 / panels.length, height: 7 })) }
+  }
+  return null
+}
+
+/** The label that says whether a request has failed, and the matcher for failures. */
+function statusOf({ labels }: LabelledMetric): Readonly<{ label: string; failed: string }> | null {
+  for (const [known, pattern] of [
+    [knownStatus, `${failures}|${failureWords}`],
+    [knownWord, failureWords],
+  ] as const) {
+    const label = [...labels].find(([name, values]) => isStatus(name) && values.some((value) => known.test(value)))?.[0]
+    if (label !== undefined) return { label, failed: `${labelText(label)}=~"${pattern}"` }
+  }
+  return null
+}
+
+function countRate(job: string, { name, type, hasBuckets }: Metric, ...matchers: readonly string[]): string {
+  if (type === 'histogram' && !hasBuckets) return `histogram_count(${rateOf(job, name, ...matchers)})`
+  return rateOf(job, type === 'counter' ? name : `${name}_count`, ...matchers)
+}
+
+function ratePanel(job: string, count: LabelledMetric): Row['panels'][number] {
+  const label = statusOf(count)?.label
+  const expr = aggregated('sum', label === undefined ? [] : [label], countRate(job, count))
+  const description = `Requests per second of all chosen instances, from ${count.name}.`
+  return { ...graph('Rate', 'reqps', { [label === undefined ? 'requests' : `{{${label}}}`]: expr }), description }
+}
+
+function errorPanels(job: string, count: LabelledMetric, errors: Metric | undefined): Row['panels'] {
+  const panelOf = (failed: string, description: string): Row['panels'] => {
+    // The series of failures usually appear with the first one
+    const share = `(sum(${failed}) or vector(0)) / sum(${countRate(job, count)})`
+    return [{ ...graph('Errors', 'percentunit', { 'failed requests': share }), description }]
+  }
+  const status = statusOf(count)
+  if (status !== null) return panelOf(countRate(job, count, status.failed), `The share of ${count.name} with ${status.failed}.`)
+  return errors === undefined ? [] : panelOf(rateOf(job, errors.name), `${errors.name} as a share of ${count.name}.`)
+}
+
+function durationPanels(job: string, duration: Metric | undefined): Row['panels'] {
+  if (duration === undefined) return []
+  const quantile = (share: number): string => quantileOf(job, duration, share, [])
+  const queries =
+    duration.type === 'summary'
+      ? { mean: meanOf(job, duration, []) }
+      : { median: quantile(0.5), '90th percentile': quantile(0.9), '99th percentile': quantile(0.99) }
+  const description = `Over all chosen instances, from ${duration.name}.`
+  return [{ ...graph('Duration', duration.name.endsWith('_milliseconds') ? 'ms' : 's', queries), description }]
+}

@@ -1,0 +1,49 @@
+// Finds the jobs, metrics and labels from which the dashboards of jobs are generated.
+import type { DashboardSource } from '../../api/prometheus/dashboards/read-routes.ts'
+import type { Jobs } from '../../dashboards/library.ts'
+import { statusValuesMax, type LabelValues } from '../../dashboards/own/job-metrics.ts'
+import { labelValue, metricNameLabel } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import type { Scope } from '../../model/scope.ts'
+import type { Clock } from '../../ports/clock.ts'
+
+/** An open page requests its dashboard every few seconds, and each metric takes several lookups. */
+const cacheMs = 60_000
+const cachedMax = 2_000
+
+const equal = (name: string, value: string): Matcher => ({ name, kind: '=', value })
+
+/** Returns the jobs of a source, which must be restricted to `scope` if that is given. */
+export function jobSources(clock: Pick<Clock, 'monotonicMs'>): (source: DashboardSource, scope?: Scope) => Jobs {
+  const cache = new Map<string, LabelValues>()
+  let clearedMs = -Infinity
+  const cached = async (key: string, find: () => Promise<LabelValues>): Promise<LabelValues> => {
+    if (clock.monotonicMs() - clearedMs > cacheMs || cache.size >= cachedMax) {
+      cache.clear()
+      clearedMs = clock.monotonicMs()
+    }
+    const found = cache.get(key) ?? (await find())
+    cache.set(key, found)
+    return found
+  }
+  return ({ labelNames, labelValues, metadata }, scope) => ({
+    list: () => labelValues('job', []),
+    async metrics(job) {
+      const seriesOf = (name: string): Matcher[] => [equal('job', job), equal(metricNameLabel, name)]
+      const names = await labelValues(metricNameLabel, [equal('job', job)])
+      const entries = (await metadata()).filter(({ target }) => labelValue(target, 'job') === job).flatMap((one) => one.entries)
+      const ofTargets = new Set(['job', 'instance', ...(await labelNames(seriesOf('up')))])
+      const findLabels = async (name: string): Promise<LabelValues> => {
+        const own = (await labelNames(seriesOf(name))).filter((label) => !label.startsWith('__') && !ofTargets.has(label))
+        const valuesOf = async (label: string) =>
+          (await labelValues(label, seriesOf(name), statusValuesMax + 1)).slice(0, statusValuesMax + 1)
+        return new Map(await Promise.all(own.map(async (label) => [label, await valuesOf(label)] as const)))
+      }
+      return {
+        names,
+        types: new Map(entries.map(({ metric, type, help }) => [metric, { type, help }])),
+        labelsOf: (name) => cached(JSON.stringify([scope?.text, job, name]), () => findLabels(name)),
+      }
+    },
+  })
+}
