@@ -1,6 +1,6 @@
 const escaped = (text: string): string => text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')
 
-/** The `metric_relabel_configs` of a scrape job that drop these metrics. @param job only from series with this label `job`; '': from all. */
+/** The `metric_relabel_configs` of a scrape job that drop these metrics. @param job only with this label `job`; '' for any. */
 export function dropRule(metrics: readonly string[], job = ''): string {
   const names = metrics.map(escaped).join('|')
   const [labels, regex] = job === '' ? ['__name__', names] : ['job, __name__', `${escaped(job)};(${names})`]

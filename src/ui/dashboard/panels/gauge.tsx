@@ -12,14 +12,19 @@ const [fromDegrees, toDegrees] = [-120, 120]
 export default function GaugePanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
   const { singles, count } = singlesOf(panel, answer.frames)
-  // Without a maximum, the gauges share one scale, so that their arcs can be compared
-  const most = largest(singles.flatMap(({ value }) => (typeof value === 'number' && Number.isFinite(value) ? [value] : [])))
+  // Without a maximum, gauges of the same unit share one scale, so that their arcs can be compared
+  const largestIn = (unit: string | undefined): number =>
+    largest(
+      singles.flatMap(({ value, item }) =>
+        item.display.unit === unit && typeof value === 'number' && Number.isFinite(value) ? [value] : [],
+      ),
+    )
   return (
     <div class="stats gauges">
       {singles.map(({ name, shortName, value, item }, i) => {
         const display =
           item.display.max === undefined && item.display.unit === 'percentunit' ? { max: 1, min: 0, ...item.display } : item.display
-        const all = { min: display.min ?? 0, max: display.max ?? Math.max(100, most) }
+        const all = { min: display.min ?? 0, max: display.max ?? Math.max(100, largestIn(display.unit)) }
         const { text, color } = shownValue(value, display, all, item.index, colors.theme)
         const share = typeof value === 'number' && Number.isFinite(value) ? (value - all.min) / (all.max - all.min || 1) : 0
         return (

@@ -111,7 +111,6 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
 }
 
 const pointedMax = 12
-const tooltipPxMin = 200
 
 /** Events near this time: within a hundredth of the range. */
 function eventsAt(marks: readonly Mark[], times: readonly number[], at: number): readonly string[] {
@@ -141,10 +140,12 @@ function Pointed({
     .map((line, i) => ({ line, i, value: line.values[pointed.at] }))
     .filter((row): row is { line: Line; i: number; value: number } => typeof row.value === 'number')
     .sort((a, b) => Number(b.i === pointed.near) - Number(a.i === pointed.near) || b.value - a.value)
-  // On the side of the pointer that has more room. In a narrow panel, the tooltip covers the pointer instead of leaving the panel
-  const side = pointed.left > width / 2 ? 'right' : 'left'
-  const marginPx = Math.max(0, Math.min(width - tooltipPxMin, (side === 'right' ? width - pointed.left : pointed.left) + 12))
-  const place = { [side]: `${marginPx}px`, maxWidth: `${width - marginPx}px` }
+  // On the side of the pointer that has more room, and moved back by as much as it would stick out of the graph
+  const isLeft = pointed.left > width / 2
+  const roomPx = (isLeft ? pointed.left : width - pointed.left) - 12
+  const place = isLeft
+    ? { right: `${width - roomPx}px`, translate: `max(0px, 100% - ${roomPx}px)` }
+    : { left: `${width - roomPx}px`, translate: `min(0px, ${roomPx}px - 100%)` }
   return (
     <div class="pointed" style={place}>
       <b>{timeText(time * 1000)}</b>
