@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { eventually, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
 import { edit } from '../support/dashboards/edits.ts'
-import { expectLegibleTooltip, textFaults } from '../support/legibility.ts'
+import { expectLegibleTooltip, textFaults } from '../support/dashboards/legibility.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 import { node, program, ServerHome } from '../support/server.ts'
@@ -26,6 +26,7 @@ const shop = [
   ['pool_connections', { state: 'busy' }, 450],
   ['pool_connections', { state: 'idle' }, 150],
   ['session_seconds', {}, 300],
+  ...Array.from({ length: 14 }, (_, i) => ['attempts', { result: `kind-${i}` }, i]),
   ['backup_timestamp_seconds', {}, Date.UTC(2026, 0, 2, 3, 4, 5) / 1000],
   ['http_requests_total', { code: '200' }, perSecond(95)],
   ['http_requests_total', { code: '500' }, perSecond(5)],
@@ -142,6 +143,8 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
     expect(await pointAt('Errors', 0.1)).toBe('failed requests 5%')
     expect(await pointAt('Duration', 0.9)).toMatch(/^99th percentile 2.3 s 90th percentile 500 ms median 50 ms/)
     expect(await pointAt('pool_connections', 0.45)).toBe('busy web1.example.org:8080 450 idle web1.example.org:8080 150')
+    // Higher than its panel
+    expect(await pointAt('attempts')).toMatch(/ 2 more$/)
     await screenshot(page, 'job')
     await page.setViewportSize({ width: 320, height: 700 })
     await open('job:shop')

@@ -52,12 +52,17 @@ export async function jobDashboard(job: string, source: JobMetrics): Promise<Jso
   })
 }
 
-/** The labels whose values get their own lines: first those of a status, then those with the fewest values. */
+/** Such as the number of a CPU or a shard. */
+const isIndex = (label: string, values: readonly string[]): boolean =>
+  !isStatus(label) && values.every((value) => !Number.isNaN(Number(value)))
+const rankOf = (label: string, values: readonly string[]): number => (isStatus(label) ? 0 : isIndex(label, values) ? 2 : 1)
+
+/** The labels whose values get their own lines: first those of a status, then those with the fewest values, and numbers last. */
 function splitLabels({ type, labels }: LabelledMetric): string[] {
   const small = [...labels]
     // A status with one value gets a second one with the first failure
     .filter(([name, { length }]) => (isStatus(name) ? length <= statusValuesMax : length > 1 && length <= labelValuesMax))
-    .sort(([a, ofA], [b, ofB]) => Number(isStatus(b)) - Number(isStatus(a)) || ofA.length - ofB.length)
+    .sort(([a, ofA], [b, ofB]) => rankOf(a, ofA) - rankOf(b, ofB) || ofA.length - ofB.length)
   const chosen: string[] = []
   let combinations = 1
   for (const [name, { length }] of small) {
@@ -86,8 +91,7 @@ function panelOf(job: string, metric: LabelledMetric): Row['panels'][number] {
 
 function queriesOf(job: string, metric: LabelledMetric, split: readonly string[]): Readonly<Record<string, string>> {
   const { name, type, labels } = metric
-  const isBareNumber = (label: string): boolean => !isStatus(label) && labels.get(label)!.every((value) => !Number.isNaN(Number(value)))
-  const values = split.map((label) => `${isBareNumber(label) ? `${label}=` : ''}{{${label}}} `).join('')
+  const values = split.map((label) => `${isIndex(label, labels.get(label)!) ? `${label}=` : ''}{{${label}}} `).join('')
   const [legend, by] = [`${values}{{instance}}`, ['instance', ...split]]
   if (type === 'counter') return { [legend]: aggregated('sum', by, rateOf(job, name)) }
   if (type === 'summary') return { [legend]: meanOf(job, metric, by) }

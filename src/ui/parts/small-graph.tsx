@@ -46,7 +46,7 @@ export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number })
               <polyline
                 key={i}
                 // a single point would not be visible
-                points={(line.length === 1 ? [line[0]!, [line[0]![0] + rangeMs / 1e5, line[0]![1]] as const] : line)
+                points={(line.length === 1 ? [-1, 1].map((side) => [line[0]![0] + (side * rangeMs) / 1e5, line[0]![1]] as const) : line)
                   .map(([time, value]) => `${x(time).toFixed(1)},${y(value).toFixed(1)}`)
                   .join(' ')}
                 fill="none"

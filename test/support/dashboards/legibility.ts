@@ -1,4 +1,4 @@
-// Finds text that overlaps other text or is clipped, in a real browser.
+// Finds text that overlaps other text, is clipped or is covered, in a real browser.
 import { expect } from 'vitest'
 
 /**
@@ -63,6 +63,14 @@ function findFaults(root) {
       pieces.push({ node, text, ...box })
     }
   }
+  // A tooltip lets the pointer through, which would also hide it from `elementFromPoint`
+  const { pointerEvents } = root.style
+  root.style.pointerEvents = 'auto'
+  for (const { text, left, right, top, bottom } of pieces) {
+    const uppermost = document.elementFromPoint((left + right) / 2, (top + bottom) / 2)
+    if (uppermost !== null && !root.contains(uppermost)) faults.add(`${text} is covered`)
+  }
+  root.style.pointerEvents = pointerEvents
   for (const [i, a] of pieces.entries())
     for (const b of pieces.slice(i + 1)) {
       const width = Math.min(a.right, b.right) - Math.max(a.left, b.left)

@@ -24,7 +24,8 @@ async function panelsOf(series, types = {}) {
 it.each([
   ['pool', { state: ['busy', 'idle'] }, '{{state}} {{instance}}: avg by (instance, state) (pool)'],
   ['pool', { user: values(11), kind: ['one'] }, '{{instance}}: avg by (instance) (pool)'],
-  ['pool', { 'a.b': values(10), cpu: ['0', '1'] }, 'cpu={{cpu}} {{a.b}} {{instance}}: avg by (instance, cpu, "a.b") (pool)'],
+  ['pool', { 'a.b': values(10), cpu: ['0', '1'] }, '{{a.b}} cpu={{cpu}} {{instance}}: avg by (instance, "a.b", cpu) (pool)'],
+  ['hits_total', { cpu: ['0', '1', '2', '3'], mode: values(8) }, '{{mode}} {{instance}}: sum by (instance, mode) (rate(hits_total))'],
   ['hits_total', { code: ['200'] }, '{{code}} {{instance}}: sum by (instance, code) (rate(hits_total))'],
   ['hits_total', { method: values(3), code: values(12) }, '{{code}} {{instance}}: sum by (instance, code) (rate(hits_total))'],
 ])('%s with %j is %s', async (name, labels, query) => expect((await panelsOf({ [name]: labels }))[name]).toEqual([query]))
