@@ -1,7 +1,6 @@
 // Where an axis has its ticks, so that they are round in its unit, and the labels of durations. Units have Grafana's names.
+import { decimalSteps } from './decimal-steps.ts'
 
-/** Parsed instead of multiplied, because uPlot skips a step that has a rounding error. */
-const decimalSteps = Array.from({ length: 64 }, (_, i) => [1, 2, 2.5, 5].map((part) => Number(`${part}e${i - 32}`))).flat()
 const powersOfTwo = Array.from({ length: 70 }, (_, power) => 2 ** power)
 
 const [minute, hour, day] = [60, 3_600, 86_400]

@@ -3,8 +3,8 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import { largest, smallest } from '../graphs/extremes.ts'
 import { fitted, inChosenZone, timeTicks, zoomBy } from './canvas.ts'
-import { tickSteps } from '../graphs/ticks.ts'
-import { ticksWithUnit, valueText } from '../graphs/values.ts'
+import { decimalSteps } from '../graphs/decimal-steps.ts'
+import { stepsWithUnit, ticksWithUnit, valueText } from '../graphs/values.ts'
 import type { Columns } from '../graphs/columns.ts'
 import { colorOf } from '../graphs/line-colors.ts'
 import { emphasize, lineWidth } from './line-width.ts'
@@ -174,7 +174,7 @@ function axesOf(unit: () => string): uPlot.Axis[] {
     {
       ...axis,
       size: (_plot, texts) => Math.max(unit() === '' ? 64 : 80, 20 + 7.2 * largest((texts ?? []).map((text) => text.length))),
-      incrs: () => tickSteps(unit()),
+      incrs: () => stepsWithUnit(unit()) ?? decimalSteps,
       values: (_plot, ticks) => ticksWithUnit(ticks, unit()),
     },
   ]

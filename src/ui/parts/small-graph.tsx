@@ -5,11 +5,18 @@ import { nowMs } from '../server/clock.ts'
 import { largest, smallest } from '../graphs/extremes.ts'
 import { useApiState } from '../server/load.ts'
 import { useUnit } from '../graphs/use-unit.ts'
-import { rangeText } from '../graphs/values.ts'
-import { colorOf } from './plot.tsx'
+import { valueText } from '../graphs/values.ts'
+import { tickTexts } from '../text.ts'
+import { colorOf } from '../graphs/line-colors.ts'
 
 const [width, height] = [240, 60]
 const linesMax = 20
+
+/** The lowest and the highest value of a graph, or one value if they are equal. */
+function rangeText(low: number, high: number, unit: string): string {
+  const texts = unit === '' ? tickTexts([...new Set([low, high])]) : [low, high].map((value) => valueText(value, unit))
+  return [...new Set(texts)].join(' – ')
+}
 
 export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number }) {
   const place = useRef<HTMLDivElement>(null)
