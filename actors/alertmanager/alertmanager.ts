@@ -24,6 +24,7 @@ import { alertCreated } from '../../src/alerting/events/event-data.ts'
 import { recordedSilences } from '../../src/alerting/events/recorded-silences.ts'
 import type { EventRecorder } from '../../src/alerting/events/recorder.ts'
 import { Decisions } from '../../src/alerting/notifying/decisions.ts'
+import type { NotificationRecorder } from '../../src/alerting/notifying/dependencies.ts'
 import { mutingIntervals } from '../../src/alerting/notifying/group-snapshot.ts'
 import type { NotificationMetrics } from '../../src/alerting/notifying/notification-metrics.ts'
 import { Pipeline, type PipelineOptions } from '../../src/alerting/notifying/pipeline.ts'
@@ -79,6 +80,7 @@ export type AlertmanagerDependencies = Readonly<{
   sends?: RunningSends | undefined
   /** Null if events are not recorded. */
   events: EventRecorder | null
+  incidents?: NotificationRecorder | undefined
   /** Throws if a receiver or a template file is invalid. */
   openReceivers: (config: AlertmanagerConfig, used: ReadonlySet<string>) => OpenedReceivers
   /** Changes with the access file. Default: no tenants. */
@@ -269,7 +271,7 @@ export class Alertmanager {
     const decisions = this.decisions
     const shared = { random, logger, log, peer, sends, peerTimeoutMs, decisions, events, externalUrl, mutedInLog }
     const pipeline = new Pipeline(
-      { ...shared, clock: this.#pipelineClock, metrics: notificationMetrics },
+      { ...shared, clock: this.#pipelineClock, metrics: notificationMetrics, incidents: this.#deps.incidents },
       {
         inhibitor: { inhibitionOf: (alert, nowMs) => this.#inhibitionOf(alert, nowMs) },
         intervals,

@@ -4,7 +4,7 @@ import type { SentAlert } from '../../src/rules/alerting-rule.ts'
 
 /** Converts an alert of a rule to what Alertmanagers get. @param expr the rule's expression. @param rule see AlertOrigin. */
 export function outgoing(alert: SentAlert, expr: string, externalUrl: string, rule?: string): OutgoingAlert {
-  const { labels, activeAtMs, firedAtMs, seenAtMs, hasExpired } = alert
+  const { labels, activeAtMs, beganAtMs, firedAtMs, seenAtMs, hasExpired } = alert
   return {
     labels,
     annotations: alert.annotations,
@@ -12,6 +12,6 @@ export function outgoing(alert: SentAlert, expr: string, externalUrl: string, ru
     endsAtMs: alert.resolvedAtMs ?? alert.validUntilMs ?? activeAtMs,
     generatorUrl: `${externalUrl}/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`,
     ...(hasExpired && { hasExpired }),
-    ...(rule !== undefined && { origin: { rule, labels, activeAtMs, seenAtMs } }),
+    ...(rule !== undefined && { origin: { rule, labels, activeAtMs, beganAtMs, seenAtMs } }),
   }
 }

@@ -15,6 +15,7 @@ export const recordFormats = {
   isolation: 3,
   writtenMetadata: 3,
   ruleRecords: 4,
+  incidents: 4,
   newest: 4,
 } as const
 

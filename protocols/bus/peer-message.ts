@@ -52,8 +52,8 @@ export type PeerRequest =
       }>)
   | HintRequest
   | GossipRequest
-  /** Passes the records of rules in the same way (rule-records.ts). */
-  | (Omit<GossipRequest, 'kind'> & Readonly<{ kind: 'rules' }>)
+  /** Passes the records of rules and of incidents in the same way (rule-records.ts, incident-records.ts). */
+  | (Omit<GossipRequest, 'kind'> & Readonly<{ kind: 'rules' | 'incidents' }>)
   | RepairRequest
   | PushgatewayRequest
   /** An admin command for the whole hive, which each node runs on its own data. */

@@ -17,6 +17,8 @@ export type Alert = {
   value: number
   /** When it began. Time that does not count towards `for` is added to this. */
   activeAtMs: number
+  /** Like `activeAtMs`, but never changed, because it identifies the incident. */
+  readonly beganAtMs: number
   /** The last evaluation that confirmed it. */
   seenAtMs: number
   firedAtMs: number | null

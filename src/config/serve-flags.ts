@@ -175,6 +175,11 @@ export const serveFlagTable = [
       '1h',
       'How far back to look for series and labels if a request has no start or end. Requires the feature metadata-default-time-range.',
     ),
+    'incidents.retention': duration('90d', 'How long an incident is kept after its end.'),
+    'incidents.max-size': size(
+      '128MB',
+      'Maximum size of the record of incidents; at most a quarter of the memory limit. The rule that takes the most loses its oldest first.',
+    ),
     'rules.alert.for-outage-tolerance': duration('1h', 'Maximum outage after which the "for" state of alerts is restored.'),
     'rules.alert.for-grace-period': duration(
       '10m',

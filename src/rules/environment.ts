@@ -1,5 +1,5 @@
 // What rule groups need of the server or tool that runs them.
-import type { Period } from '../../protocols/bus/rule-records.ts'
+import type { Alert, Period, RecordEntry } from '../../protocols/bus/rule-records.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Tracer } from '../base/span.ts'
 import type { StoredAlert } from '../model/alerts/origin.ts'
@@ -21,9 +21,26 @@ import type { Uptime } from './uptime.ts'
 /** Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression, and `rule` names it (AlertOrigin). */
 export type NotifyFunction = (expr: string, alerts: readonly SentAlert[], rule: string) => void
 
+/** An alerting rule after an evaluation. */
+export type EvaluatedRule = Readonly<{
+  record: Pick<RecordEntry, 'id' | 'identity'>
+  expr: string
+  forMs: number
+  group: string
+  file: string
+  slotMs: number
+  alerts: readonly Alert[]
+}>
+
+/** Records incidents. It returns at once, and never throws. */
+export interface RuleRecorder {
+  evaluated(rule: EvaluatedRule): void
+}
+
 /** The state of rules that outlives their groups, and in a server also its process. */
 export interface RuleStore {
   readonly records: RuleRecords
+  readonly incidents?: RuleRecorder | undefined
   readonly uptime: Pick<Uptime, 'downtimes' | 'downMs' | 'repeated' | 'receivedMs'>
   /** Wall time at which this process started, or resumed after a freeze. */
   readonly resumedMs: number

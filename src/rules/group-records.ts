@@ -1,7 +1,7 @@
 // Loads the rules of a running group from their records (records.ts), and writes the records when the rules change.
 import { unpackRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
 import { shifted, type Alert } from './alerting-rule.ts'
-import type { RuleEnvironment } from './environment.ts'
+import type { RuleEnvironment, RuleStore } from './environment.ts'
 import type { RuleGroup } from './options.ts'
 import { addressesOf } from './records.ts'
 import type { Rule } from './rule-state.ts'
@@ -23,6 +23,11 @@ type Saved = Readonly<{ entry: RecordEntry; changes: number; slotMs: number }>
 
 /** A number that changes with everything that must be recorded at once. */
 const changesOf = ({ alerting, written }: Rule): number => (alerting?.changes ?? 0) + written.changes
+
+/** Whether servers have run for long since this slot without recording these alerts: the rule was removed, or their node was frozen. */
+export function isOutdated({ slotMs, refreshMs }: Pick<RuleRecord, 'slotMs' | 'refreshMs'>, { uptime }: RuleStore, nowMs: number): boolean {
+  return nowMs - slotMs - uptime.downMs(slotMs, nowMs) > Math.max(4 * refreshMs, outdatedMsMin)
+}
 
 export class GroupRecords {
   readonly #group: RuleGroup
@@ -84,10 +89,8 @@ export class GroupRecords {
     if (series.length > 0) rule.left = rule.left.union(new Set(series))
   }
 
-  /** Whether servers have run for long since this slot without recording these alerts: the rule was removed, or their node was frozen. */
-  #isOutdated({ slotMs, refreshMs }: Pick<RuleRecord, 'slotMs' | 'refreshMs'>): boolean {
-    const { store, nowMs } = this.#environment
-    return nowMs() - slotMs - store!.uptime.downMs(slotMs, nowMs()) > Math.max(4 * refreshMs, outdatedMsMin)
+  #isOutdated(record: Pick<RuleRecord, 'slotMs' | 'refreshMs'>): boolean {
+    return isOutdated(record, this.#environment.store!, this.#environment.nowMs())
   }
 
   /** Writes the rule's record if the rule has changed. */
@@ -98,6 +101,22 @@ export class GroupRecords {
     const pauseMs = bytes < largeBytes ? 0 : Math.min(this.#refreshMs, bytes / bytesPerMsMax)
     const mayWrite = Math.abs(slotMs - (saved?.slotMs ?? -Infinity)) >= pauseMs
     if ((saved?.changes !== changesOf(rule) && mayWrite) || isDue) this.#write(rule, slotMs)
+    this.#recordIncidents(rule)
+  }
+
+  #recordIncidents(rule: Rule): void {
+    const [{ alerting, query: expr }, record, incidents] = [rule, this.#saved.get(rule)?.entry, this.#environment.store?.incidents]
+    if (alerting === null || record === undefined || this.#isClosed) return
+    const { name: group, file } = this.#group
+    incidents?.evaluated({
+      record,
+      expr,
+      forMs: alerting.options.forMs,
+      group,
+      file,
+      slotMs: alerting.slotMs,
+      alerts: [...alerting.active.values()],
+    })
   }
 
   #write(rule: Rule, slotMs: number): void {

@@ -37,8 +37,8 @@ export async function olderRecord(
     return { ...alert, state: 'firing', firedAtMs, validUntilMs }
   }
   const alerts = new Map<string, Alert>()
-  for (const { labels, annotations, activeAtMs, seenAtMs, firedAtMs } of stored)
-    alerts.set(labelsKey(labels), fired({ ...pendingAlert(labels, annotations, NaN, activeAtMs), seenAtMs }, firedAtMs))
+  for (const { labels, annotations, activeAtMs, beganAtMs = activeAtMs, seenAtMs, firedAtMs } of stored)
+    alerts.set(labelsKey(labels), fired({ ...pendingAlert(labels, annotations, NaN, activeAtMs), beganAtMs, seenAtMs }, firedAtMs))
   const results = new Map<number, ReadonlyMap<string, Alert>>()
   const alertsAt = async (slotMs: number): Promise<ReadonlyMap<string, Alert>> => {
     if (!results.has(slotMs)) {
@@ -58,7 +58,7 @@ export async function olderRecord(
     for (const slotMs of [seenAtMs, seenAtMs - intervalMs, ...(keepFiringForMs > 0 ? [firstMs] : [])]) {
       const found = (await alertsAt(slotMs)).get(key)
       if (found === undefined) continue
-      const alert = { ...found, activeAtMs, seenAtMs }
+      const alert = { ...found, activeAtMs, beganAtMs: activeAtMs, seenAtMs }
       alerts.set(key, isFiring ? fired(alert, activeAtMs + forMs) : alert)
       break
     }

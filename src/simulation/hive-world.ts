@@ -6,7 +6,6 @@ import type { HistoryQueries } from '../history/service/querying.ts'
 import { NodeMembership } from '../../actors/membership/node-membership.ts'
 import { startOver } from '../replication/replicas/sealed-blocks.ts'
 import { startWorker } from '../../actors/storage-shard/worker.ts'
-import type { GossipHive } from '../../cluster/gossip/hive-peer.ts'
 import { simulatedNats, type SimulatedNats } from '../../cluster/simulated/nats.ts'
 import { scopeOf } from '../../protocols/bus/cluster-table.ts'
 import { peerSecretHeader } from '../../protocols/bus/peer-message.ts'
@@ -25,9 +24,10 @@ import { simulatedDisk, type SimulatedDisk } from '../ports/simulated/disk.ts'
 import { simulatedNetwork, type SimulatedNetwork } from '../ports/simulated/http.ts'
 import { simulatedRandom } from '../ports/simulated/random.ts'
 import { simulatedWire, type SimulatedWire } from '../ports/simulated/sockets.ts'
-import { openAlertmanager, type OpenAlertmanager } from '../server/alertmanager/assemble.ts'
+import { openAlertmanager, type AlertmanagerPorts, type OpenAlertmanager } from '../server/alertmanager/assemble.ts'
 import { MemberStorage } from '../server/hive/member-storage.ts'
 import type { RolePorts } from '../server/prometheus/role-parts.ts'
+import { Incidents } from '../server/incidents/incidents.ts'
 import { Roles } from '../server/prometheus/roles.ts'
 import { openStorage, type Storage } from '../server/storage/storage.ts'
 import type { StorageOptions } from '../server/storage/storage-options.ts'
@@ -52,6 +52,7 @@ export type HiveNode = Readonly<{
   storage: Storage
   roles: Roles
   alertmanager: OpenAlertmanager | null
+  incidents: Incidents
 }>
 /** A running server that is not part of a hive. */
 export type LoneServer = Omit<HiveNode, 'membership' | 'member'> & Readonly<{ membership: null }>
@@ -251,6 +252,7 @@ export class HiveWorld {
     const ending = running.roles
       .stop()
       .then(() => running.alertmanager?.close())
+      .then(() => running.incidents.close())
       .then(() => running.storage.close())
     const isOver = await Promise.race([ending.then(() => true).catch(() => false), this.clock.sleep(endMsMax).then(() => false)])
     // It may have crashed and restarted meanwhile
@@ -412,7 +414,8 @@ export class HiveWorld {
       const respond = () => member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
       return machine.arrive(new Promise((resolve) => machine.pass(() => resolve(respond()))))
     })
-    const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, member.gossip)
+    const incidents = new Incidents(this.#configuration(this.newestVersion).settings, { ...ports, hive: member.incidentGossip })
+    const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, { hive: member.gossip, incidents: incidents.recorder })
     const storage = await this.#openStorage(ports, member)
     const history = await openHistory?.({ machine, logger, storage, member, membership, bus: wired.bus })
     const version = this.#versions.get(name) ?? this.newestVersion
@@ -420,6 +423,7 @@ export class HiveWorld {
     const { settings, loaded } = this.#configuration(version)
     const roles = new Roles(settings, storage, loaded, {
       ...deps,
+      incidents,
       hostname: name,
       hive: { membership, work: this.#mistake.work(membership.work), bus: wired.bus, gossip: member.ruleGossip },
       ...this.#otherPorts(name, alertmanager),
@@ -438,22 +442,29 @@ export class HiveWorld {
       this.startNode(name)
     })
     this.say(`${name} serves`)
-    return { name, membership, member, storage, roles, alertmanager }
+    return { name, membership, member, storage, roles, alertmanager, incidents }
   }
 
   async #openLoneServer({ name, machine }: Place<unknown>): Promise<LoneServer> {
     const ports = this.#machinePorts(name, machine)
-    const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, null)
+    const incidents = new Incidents(this.#configuration(this.newestVersion).settings, { ...ports, hive: null })
+    const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, { hive: null, incidents: incidents.recorder })
     const storage = await this.#openStorage(ports, null)
     const version = this.#versions.get(name) ?? this.newestVersion
     this.#versions.set(name, version)
     const { settings, loaded } = this.#configuration(version)
-    const roles = new Roles(settings, storage, loaded, { ...ports, ...this.#otherPorts(name, alertmanager), hostname: name, hive: null })
+    const roles = new Roles(settings, storage, loaded, {
+      ...ports,
+      ...this.#otherPorts(name, alertmanager),
+      incidents,
+      hostname: name,
+      hive: null,
+    })
     await roles.apply(loaded)
     roles.start()
     keepMaintained(storage, ports)
     this.say(`${name} serves`)
-    return { name, membership: null, storage, roles, alertmanager }
+    return { name, membership: null, storage, roles, alertmanager, incidents }
   }
 
   #machinePorts(name: string, machine: Machine): MachinePorts {
@@ -508,17 +519,20 @@ export class HiveWorld {
     return this.#mistake.storage(storage, clock)
   }
 
-  async #openEmbeddedAlertmanager(name: string, machine: Machine, hive: GossipHive | null): Promise<OpenAlertmanager | null> {
+  async #openEmbeddedAlertmanager(
+    name: string,
+    machine: Machine,
+    embedded: AlertmanagerPorts['embedded'],
+  ): Promise<OpenAlertmanager | null> {
     if (this.#options.isEmbedded !== true) return null
-    const opened = await this.#openAlertmanager(name, machine, hive)
+    const opened = await this.#openAlertmanager(name, machine, embedded)
     if (this.#options.alertmanagerConfiguration === undefined) opened.alertmanager.apply(teamConfiguration(), team.name)
     return opened
   }
 
-  /** @param hive given for an embedded one; null if its server is alone. */
-  #openAlertmanager(name: string, machine: Machine, hive?: GossipHive | null): Promise<OpenAlertmanager> {
+  #openAlertmanager(name: string, machine: Machine, embedded?: AlertmanagerPorts['embedded']): Promise<OpenAlertmanager> {
     const { clock, disk } = machine
-    const { settings, config } = (this.#options.alertmanagerConfiguration ?? alertmanagerConfiguration)(name, hive !== undefined)
+    const { settings, config } = (this.#options.alertmanagerConfiguration ?? alertmanagerConfiguration)(name, embedded !== undefined)
     return openAlertmanager(settings, config, {
       clock,
       disk,
@@ -526,8 +540,8 @@ export class HiveWorld {
       sockets: this.#mistake.sockets(this.wire.sockets(name)),
       logger: this.#logger(name, machine),
       metrics: new MetricsRegistry(),
-      ...(hive !== undefined && { embedded: { hive } }),
-      ...(hive &&
+      embedded,
+      ...(embedded?.hive &&
         this.#options.alertmanagerConfiguration === undefined && { tenancy: () => ({ label: team.label, separatesGroups: true }) }),
       receivers: {
         destinations: new Destinations([team.destination]),

@@ -54,6 +54,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/alerting': ['src/base', 'src/model', 'src/ports', 'src/template', 'protocols'],
   // what is configured is what they send with
   'src/alerting/receivers': ['src/base', 'src/model', 'src/yaml', 'src/ports', 'src/template', 'src/schema', 'src/cloud', 'src/alerting'],
+  'src/incidents': ['src/base', 'src/model', 'src/ports', 'src/template', 'src/rules', 'src/alerting', 'protocols'],
   'src/dashboards': ['src/base', 'src/ports', 'src/documents', 'src/yaml', 'protocols/http'],
   'src/tracing': ['src/base', 'src/model', 'src/ports', 'src/config', 'protocols/otlp'],
   'src/pushgateway': ['src/base', 'src/model', 'src/ports', 'protocols/bus', 'protocols/exposition', 'protocols/gob'],
@@ -91,7 +92,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/server': [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',
     'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/pushgateway', 'src/config', 'src/monitors', 'src/dashboards', 'src/documents', 'src/tracing', 'src/yaml', 'src/schema', 'src/cloud', 'src/api', 'protocols', 'cluster', 'actors',
-    'src/pairs', ...services, 'src/replication', 'src/access', 'src/backtest',
+    'src/pairs', ...services, 'src/replication', 'src/access', 'src/backtest', 'src/incidents',
   ], // prettier-ignore
   // what the server says is all the browser has of it
   'src/ui': ['protocols/http'],

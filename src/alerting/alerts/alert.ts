@@ -22,6 +22,8 @@ export type Alert = Readonly<{
   confirmedUntilMs?: number
   /** Only in an embedded Alertmanager: see versions.ts. */
   version?: number
+  /** Only in an embedded Alertmanager: it has ended because its sender stopped repeating it. */
+  hasExpired?: boolean
   /** Only for alerts of the server's own rules. */
   origin?: AlertOrigin | undefined
 }>

@@ -33,6 +33,8 @@ export type DurableAlertsOptions = Pick<StateOptions, 'clock' | 'logger'> &
     file: NonNullable<StateOptions['file']>
     /** Alerts that were resolved until this time may be swept. */
     sweepUntilMs: () => number
+    /** Gets the versions that this node has made. */
+    onSave?: ((alerts: readonly Alert[]) => void) | undefined
   }>
 
 /** Resolved alerts are kept at least this long, so that they replace older versions on all nodes. */
@@ -45,14 +47,16 @@ export class DurableAlerts implements GossipedState {
   broadcast: (data: Uint8Array) => void = () => {}
   readonly #holder: AlertHolder
   readonly #sweepUntilMs: () => number
+  readonly #onSave: DurableAlertsOptions['onSave']
   readonly #file: StateFile
   /** Alerts that were read from the file and are yet to be routed. If the disk fails at the start, they arrive later. */
   readonly #loaded = new Map<string, Alert>()
   #isFileValid = true
 
-  constructor(holder: AlertHolder, { clock, logger, file, sweepUntilMs }: DurableAlertsOptions) {
+  constructor(holder: AlertHolder, { clock, logger, file, sweepUntilMs, onSave }: DurableAlertsOptions) {
     this.#holder = holder
     this.#sweepUntilMs = sweepUntilMs
+    this.#onSave = onSave
     this.#file = new StateFile(
       { ...file, clock, logger },
       ({ message }) => {
@@ -73,6 +77,7 @@ export class DurableAlerts implements GossipedState {
     if (alerts.length === 0) return
     const bytes = Buffer.concat(alerts.map(encodeAlert))
     this.broadcast(bytes)
+    this.#onSave?.(alerts)
     await this.#file.append(bytes)
   }
 
@@ -132,7 +137,7 @@ export class DurableAlerts implements GossipedState {
     const nowMs = this.#holder.nowMs()
     const expired: Alert[] = []
     for (const alert of this.#holder.store.all())
-      if (isResolved(alert, nowMs) && !hasEnded(alert)) expired.push({ ...alert, updatedAtMs: nowMs })
+      if (isResolved(alert, nowMs) && !hasEnded(alert)) expired.push({ ...alert, updatedAtMs: nowMs, hasExpired: true })
     if (expired.length > 0) void this.save(this.#holder.replace(expired))
   }
 

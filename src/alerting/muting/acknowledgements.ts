@@ -83,7 +83,7 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
 }
 
 /** Whether this is the acknowledged incident. An earlier start is no new incident: the other server of an HA pair has seen it first. */
-function covers(acknowledgement: Acknowledgement, alert: Alert): boolean {
+export function covers(acknowledgement: Acknowledgement, alert: Alert): boolean {
   return latestStartMs(alert) <= acknowledgement.firingSinceMs
 }
 

@@ -2,11 +2,33 @@
 import type { Logger } from '../../base/logger.ts'
 import type { Rng } from '../../base/rng.ts'
 import type { Clock } from '../../ports/clock.ts'
+import type { Alert } from '../alerts/alert.ts'
 import type { EventRecorder } from '../events/recorder.ts'
+import type { AlertGroup } from '../routing/alert-group.ts'
 import type { NotificationLog, Peer } from '../shared-state.ts'
 import type { Decisions } from './decisions.ts'
+import type { GroupSnapshot } from './group-snapshot.ts'
 import type { NotificationMetrics } from './notification-metrics.ts'
 import type { RunningSends } from './running-sends.ts'
+
+export type NotificationResult = Readonly<{
+  atMs: number
+  receiver: string
+  /** Such as `slack[0]`. */
+  integration: string
+  outcome: 'sent' | 'failed'
+  /** Why it was sent; '' if it has failed. */
+  reason: string
+  /** Why it has failed, or was sent as plain text; otherwise ''. */
+  error: string
+}>
+
+/** Records incidents. Its methods return at once, and never throw. */
+export interface NotificationRecorder {
+  /** @param alerts those in the notification, with their state at `snapshotMs`. */
+  notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): void
+  suppressed(group: AlertGroup, snapshot: GroupSnapshot): void
+}
 
 export type PipelineDependencies = Readonly<{
   clock: Clock
@@ -20,6 +42,8 @@ export type PipelineDependencies = Readonly<{
   /** Absent without peers. */
   sends?: RunningSends | undefined
   decisions: Decisions
+  /** Only in an embedded Alertmanager. */
+  incidents?: NotificationRecorder | undefined
   /** Entries of the notification log also name muted alerts. */
   mutedInLog?: boolean
   /** Null if events are not recorded. */

@@ -156,6 +156,7 @@ export class IntegrationNotifier {
         if (admission === 'refused') {
           if (round.problem === tooLate && gate.isLimited) round.problem = rateLimited
           this.#note(group, name, snapshot, 'failed', round.problem.message)
+          this.#recordIncidents(round, 'failed', '', round.problem.message)
           return this.#fail(round, failed)
         }
         if (admission === 'outside') {
@@ -222,6 +223,7 @@ export class IntegrationNotifier {
     const { clock, random, logger } = this.#deps
     const { group, receiver, name, snapshot, endMs, attempts, retryMs } = round
     this.#note(group, name, snapshot, 'failed', result.message)
+    this.#recordIncidents(round, 'failed', '', result.message)
     if (result.unsure === true && receiver.sendResolved) this.#markUnsure(group, name, snapshot)
     const isKnown = result.message === round.problem.message
     round.problem = result
@@ -245,6 +247,14 @@ export class IntegrationNotifier {
     metrics.failed(receiver, name.groupName, this.#ending.isLeaving ? 'contextCanceled' : problem.reason)
     logger.error({ receiver: labelOf(name), aggrGroup: group.key, attempts, err: problem.message }, why)
     return 'failed'
+  }
+
+  #recordIncidents(round: Pick<Round, 'receiver' | 'name' | 'snapshot'>, outcome: 'sent' | 'failed', reason: string, error: string): void {
+    const [{ clock, incidents }, { receiver, name, snapshot }] = [this.#deps, round]
+    if (incidents === undefined) return
+    const alerts = alertsToSend(snapshot).filter((alert) => receiver.sendResolved || !isResolved(alert, snapshot.atMs))
+    const integration = `${name.integration}[${name.index}]`
+    incidents.notified(alerts, snapshot.atMs, { atMs: clock.nowMs(), receiver: name.groupName, integration, outcome, reason, error })
   }
 
   #note(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot, kind: DecisionKind, why: string): void {
@@ -286,6 +296,7 @@ export class IntegrationNotifier {
     const { events, logger, metrics } = this.#deps
     const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
     this.#unsure.delete(sendKey(group, name))
+    this.#recordIncidents({ receiver, name, snapshot }, 'sent', reason, fallback?.message ?? '')
     await this.#recordInLog(group, name, snapshot, data)
     this.#note(group, name, snapshot, 'sent', fallback === undefined ? reason : afterFallback(reason, fallback.message))
     if (fallback !== undefined) metrics.fellBack(receiver, name.groupName, fallback)

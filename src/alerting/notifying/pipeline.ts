@@ -102,6 +102,7 @@ export class Pipeline {
     this.chooseKey(group)
     const first = this.#snapshot(group)
     this.#reportSuppressed(first)
+    this.#deps.incidents?.suppressed(group, first)
     let second = first
     if (mayNotify(first) && peer.position() > 0) {
       const identities = [...first.notifiable, ...first.followed].map(({ identity }) => identity)

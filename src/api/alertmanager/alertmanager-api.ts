@@ -38,6 +38,8 @@ export type AlertmanagerApiOptions = Readonly<{
   profiles: ProfilesBackend | null
   /** The built web application; null if there is none. */
   application: AssetsBackend | null
+  /** Routes that the server of an embedded Alertmanager offers at this address too. */
+  hostRoutes?: readonly Route[]
 }>
 
 export type AlertmanagerApiTools = Readonly<{
@@ -87,6 +89,7 @@ export function alertmanagerSurface(
       ...statusRoutes(own, options.versionInfo),
       ...explainRoutes(own),
     ]),
+    ...(options.hostRoutes ?? []),
     ...processRoutes(backend, countedScrapes(metrics, tools.gather)),
     ...pageRoutes(options.application),
     {

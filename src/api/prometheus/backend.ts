@@ -11,6 +11,7 @@ import type { AdminBackend } from './admin-routes.ts'
 import type { BacktestBackend } from './backtest-routes.ts'
 import type { ClusterBackend } from './cluster-routes.ts'
 import type { DashboardsBackend } from './dashboards/read-routes.ts'
+import type { IncidentsBackend } from './incident-routes.ts'
 import type { EdgeOf, RequestOrigin } from './prometheus-edge.ts'
 import type { QueryBackend, QueryLanguage } from './query-routes.ts'
 import type { RulesBackend } from './rule-routes.ts'
@@ -33,6 +34,7 @@ export interface ApiBackend {
   readonly ruler: RulerBackend
   readonly documents: DocumentsBackend
   readonly backtests: BacktestBackend
+  readonly incidents: IncidentsBackend
   readonly status: StatusBackend
   readonly cardinality: CardinalityBackend
   readonly admin: AdminBackend

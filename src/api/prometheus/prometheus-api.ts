@@ -17,6 +17,7 @@ import { dashboardEditRoutes } from './dashboards/edit-routes.ts'
 import { dashboardRoutes } from './dashboards/read-routes.ts'
 import { federateRoute, federationCounters } from './federate.ts'
 import { featureRoute } from './feature-route.ts'
+import { incidentRoutes } from './incident-routes.ts'
 import { manageRoutes } from './manage-routes.ts'
 import { notices, type Notifications } from './notifications.ts'
 import { notificationRoutes } from './notification-routes.ts'
@@ -187,6 +188,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...scoped(applicationRoutes),
     ...scoped((own) => [queryPlanRoute(own)]),
     ...scoped(backtestRoutes),
+    ...incidentRoutes(edge.backend),
     ...orderRoutes(edge),
     ...backupRoutes(edge),
     ...rulerRoutes(edge),

@@ -19,13 +19,13 @@ export type Printer = Readonly<{
 }>
 
 /** @param dateFormat a layout of Go's time package. */
-export function printerOf(format: Format, dateFormat: string): Printer {
+export function printerOf(format: Format, dateFormat: string): Printer & Readonly<{ date: (text: string) => string }> {
   const date = (text: string): string => {
     const moment = parseMoment(text)
     if (moment === null) return text
     return formatTime(BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos), dateFormat, fixedZone(moment.offsetMinutes))
   }
-  return format === 'json' ? json : format === 'simple' ? simple(date) : extended(date)
+  return { ...(format === 'json' ? json : format === 'simple' ? simple(date) : extended(date)), date }
 }
 
 const encode = (value: unknown): string => `${escapeJson(JSON.stringify(value))}\n`

@@ -18,6 +18,7 @@ import { generated } from './completion.ts'
 import { explain } from './explain.ts'
 import { formats, printerOf } from './format.ts'
 import type { Format } from './format.ts'
+import { queryIncidents, showIncident, summarizeIncidents, type IncidentFlags } from './incidents.ts'
 import { testReceiver } from './receiver-test.ts'
 import { showRoutes, testRoutes } from './routes.ts'
 import type { Session } from './session.ts'
@@ -130,6 +131,7 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
   configCommands(group(program, 'config', 'Shows the configuration of an Alertmanager.'), verb, group)
   templateCommands(group(program, 'template', 'Tests templates.'), verb)
   ownCommands(program, verb, group)
+  incidentCommands(group(program, 'incident', 'Shows the record of incidents of a Promhive server.'), verb)
   return program
 }
 
@@ -247,4 +249,22 @@ function ownCommands(program: Command, verb: Verb, group: Group): void {
     .option('--resolved', 'send the notification for a resolved alert', false)
     .option('--external-url <url>', 'base URL of links', 'http://localhost:9093')
     .addOption(annotation())
+} // prettier-ignore
+
+function incidentCommands(incident: Command, verb: Verb): void {
+  const isJson = (): boolean => incident.optsWithGlobals<GlobalFlags>().output === 'json'
+  const filtered = (command: Command): Command =>
+    command
+      .option('--since <time>', 'only incidents that were active since then: a duration such as 12h, or RFC 3339', '24h')
+      .option('--until <time>', 'only incidents that were active until then', '')
+      .option('-r, --receiver <name>', 'only incidents of which this receiver was notified', '')
+      .addOption(new Option('--state <state>', 'pending, firing, resolved or cleared; may be repeated').argParser(gather).default([], 'all but cleared'))
+  const zone = (): Option => new Option('--timezone <name>', 'time zone, such as Europe/Berlin').default('', "this machine's")
+  filtered(verb(incident, 'query [matchers...]', `Lists incidents, the latest first. ${wordsHelp}`, (session, words, flags: IncidentFlags) => queryIncidents(words, flags, isJson(), session), true))
+    .option('--limit <count>', 'number of incidents on a page', '100')
+    .option('--after <id>', 'continue after this incident', '')
+  filtered(verb(incident, 'summary [matchers...]', 'Counts incidents by rule: how many paged, at night, or for under five minutes.', (session, words, flags: IncidentFlags) => summarizeIncidents(words, flags, isJson(), session)))
+    .addOption(zone())
+  verb(incident, 'show <id>', 'Prints an incident with its timeline as Markdown.', (session, id, flags: IncidentFlags) => showIncident(String(id), flags, isJson(), session))
+    .addOption(zone())
 } // prettier-ignore

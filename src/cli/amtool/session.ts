@@ -1,7 +1,7 @@
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { Client } from './client.ts'
-import type { Printer } from './format.ts'
+import type { printerOf } from './format.ts'
 
 /** What a command works with. Commands throw PromhiveError, whose message is shown to the user. */
 export type Session = Readonly<{
@@ -9,7 +9,7 @@ export type Session = Readonly<{
   client: () => Client
   /** Whether a server was given. */
   hasServer: boolean
-  printer: Printer
+  printer: ReturnType<typeof printerOf>
   mode: MatcherMode
   nowMs: () => number
   io: ToolIo

@@ -1,6 +1,6 @@
 // Merges what the nodes store besides samples, for a backup. One node's state would not do: it may have missed changes, or run no
 // Alertmanager or Pushgateway.
-import { entryFiles, originFile, pushedGroupsFile } from '../../../protocols/http/backup-responses.ts'
+import { entryFiles, incidentsFile, originFile, pushedGroupsFile } from '../../../protocols/http/backup-responses.ts'
 import { silentLogger } from '../../base/logger.ts'
 import { DocumentFolder, type DocumentKind } from '../../documents/folder.ts'
 import { documentKinds } from '../../documents/kinds.ts'
@@ -19,7 +19,7 @@ export function mergeState(disk: Disk, parts: readonly string[], to: string): vo
     makeDurableDirectory(disk, directoryOf(`${to}/${file}`))
     replaceFile(disk, `${to}/${file}`, merge(contents))
   }
-  for (const file of entryFiles) mergeFile(file, (contents) => Buffer.concat(contents))
+  for (const file of [...entryFiles, incidentsFile]) mergeFile(file, (contents) => Buffer.concat(contents))
   mergeFile(pushedGroupsFile, mergePushedGroups)
   // All nodes have the same one
   const [origin] = existing(originFile)

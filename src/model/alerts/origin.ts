@@ -10,6 +10,8 @@ export type AlertOrigin = Readonly<{
   /** The labels before external labels and relabelling. */
   labels: Labels
   activeAtMs: number
+  /** With `labels`, it identifies the incident. Release 0.4 does not set it. */
+  beganAtMs?: number
   /** The last evaluation that confirmed the alert. */
   seenAtMs: number
 }>

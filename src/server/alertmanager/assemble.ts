@@ -24,6 +24,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
 import { clientBytes } from '../../base/memory/client-memory.ts'
 import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import type { IncidentRecorder } from '../../incidents/recorder.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
@@ -53,7 +54,7 @@ export type AlertmanagerPorts = Readonly<{
   /** Certificates of --cluster.tls-config; null: connections between peers are not encrypted. */
   clusterTls: GossipOptions['tls']
   /** Given if the Alertmanager is part of a server. `hive` is null if that server is alone. */
-  embedded?: Readonly<{ hive: GossipHive | null }> | undefined
+  embedded?: Readonly<{ hive: GossipHive | null; incidents?: IncidentRecorder | undefined }> | undefined
 }>
 
 export type OpenAlertmanager = Readonly<{
@@ -73,6 +74,7 @@ export async function openAlertmanager(
 ): Promise<OpenAlertmanager> {
   const { flags, features, options, dataDirectory } = settings
   const { clock, random, disk, logger, metrics, embedded, tenancy = () => noTenancy } = ports
+  const incidents = embedded?.incidents
   const onProblemOf = storageProblems(metrics, ports.notices)
   const stateOptions = (name: StateFileName) => ({
     clock,
@@ -144,6 +146,7 @@ export async function openAlertmanager(
     peer,
     sends: hasPeers ? sends : undefined,
     events,
+    incidents,
     tenancy,
     ...(embeddedPeer && {
       durability: {
@@ -165,7 +168,9 @@ export async function openAlertmanager(
     alertmanager.decisions,
   )
   alertmanager.apply(config)
-  const alerts = embedded && new DurableAlerts(alertmanager, { ...stateOptions('alerts'), sweepUntilMs })
+  incidents?.watch({ alerts: () => alertmanager.store.all(), silences: silenceStore })
+  const alerts =
+    embedded && new DurableAlerts(alertmanager, { ...stateOptions('alerts'), sweepUntilMs, onSave: incidents?.received.bind(incidents) })
   embeddedPeer?.start(
     alerts!,
     embedded?.hive ? [silenceStore, log, sends, sharedDecisions(alertmanager.decisions, alertmanager.store)] : [],

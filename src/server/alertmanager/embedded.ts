@@ -18,7 +18,7 @@ import { AlertmanagerServer, type Host } from './server.ts'
 import { alertmanagerSettings } from './settings.ts'
 
 export type EmbeddedAlertmanager = Readonly<{
-  start: (host: Pick<Host, 'notices' | 'store' | 'hive'>) => Promise<void>
+  start: (host: Pick<Host, 'notices' | 'store' | 'hive' | 'incidents' | 'incidentRoutes'>) => Promise<void>
   /** Null before the start. */
   own: () => OwnAlertmanager | null
   /** The handler for `‹right› ‹method› ‹path›` of its API; null if there is none. */

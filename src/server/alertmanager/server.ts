@@ -6,7 +6,7 @@ import { availableParallelism, hostname } from 'node:os'
 import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
 import { alertmanagerSurface } from '../../api/alertmanager/alertmanager-api.ts'
 import { hostHandlers } from '../../api/alertmanager/host-handlers.ts'
-import type { Handler } from '../../api/edge/routes.ts'
+import type { Handler, Route } from '../../api/edge/routes.ts'
 import { startEdge, type Api } from '../../api/edge/server.ts'
 import type { Destinations } from '../../alerting/receivers/destinations.ts'
 import { alertmanagerVersion } from '../../alerting/version.ts'
@@ -39,6 +39,7 @@ import { processMetrics } from '../prometheus/process-metrics.ts'
 import { profilesBackend } from '../prometheus/profiles.ts'
 import { webFiles } from '../../config/node/web-files.ts'
 import { reloadProblems } from '../reload-problems.ts'
+import type { IncidentRecorder } from '../../incidents/recorder.ts'
 import { openTracing } from '../tracing.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import { openAlertmanager, type OpenAlertmanager } from './assemble.ts'
@@ -73,6 +74,9 @@ export type Host = Readonly<{
   separatesGroups: boolean
   /** Null if the server is alone. */
   hive: GossipHive | null
+  incidents: IncidentRecorder
+  /** The routes of the server's incidents, which amtool expects at this address. */
+  incidentRoutes: readonly Route[]
 }>
 
 export class AlertmanagerServer {
@@ -145,7 +149,7 @@ export class AlertmanagerServer {
       logger,
       metrics,
       notices: this.#notices,
-      embedded: host && { hive: host.hive },
+      embedded: host && { hive: host.hive, incidents: host.incidents },
       tenancy: () => ({ label: access?.current().scopeLabel ?? '', separatesGroups: host?.separatesGroups ?? false }),
       receivers: {
         ...(host && { destinations: host.destinations }),
@@ -217,6 +221,7 @@ export class AlertmanagerServer {
             versionInfo: apiVersionInfo,
             application: webApplication(),
             profiles,
+            hostRoutes: host?.incidentRoutes ?? [],
           },
           backend,
           { ...edgeTools, metrics, gather: () => metrics.gather() },

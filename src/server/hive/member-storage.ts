@@ -38,7 +38,7 @@ import { isAlone, openMemberLog, type LocalRecords } from './member-log.ts'
 import { startMemberParts, type MemberParts, type MemberStorageDependencies } from './member-parts.ts'
 
 /** The kinds of requests that exchange the state of embedded Alertmanagers, and that of rules. */
-type GossipKind = 'gossip' | 'rules'
+type GossipKind = 'gossip' | 'rules' | 'incidents'
 
 export class MemberStorage implements HivePart {
   readonly id: string
@@ -352,6 +352,10 @@ export class MemberStorage implements HivePart {
     return this.#gossipOf('rules')
   }
 
+  get incidentGossip(): GossipHive {
+    return this.#gossipOf('incidents')
+  }
+
   #gossipOf(kind: GossipKind): GossipHive {
     return {
       membership: this.#deps.membership,
@@ -371,7 +375,7 @@ export class MemberStorage implements HivePart {
   /** Answers another node, which must send the hive's secret. */
   respond(secret: string, body: Uint8Array, gone: Cancellation): ReturnType<typeof respondToPeer> {
     return respondToPeer(this.#deps, secret, body, (request) =>
-      request.kind === 'gossip' || request.kind === 'rules'
+      request.kind === 'gossip' || request.kind === 'rules' || request.kind === 'incidents'
         ? this.#gossipHandlers[request.kind]?.({ ...request, kind: 'gossip' })
         : this.#parts?.responder.respond(request, gone),
     )

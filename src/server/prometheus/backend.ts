@@ -21,6 +21,7 @@ import type { BacktestDependencies } from './backtests.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from './control-backend.ts'
 import { counting, readBackends, type ReadDependencies } from './read-backend.ts'
 import { statusBackend, type StatusDependencies } from './status-backend.ts'
+import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
 import { rulerBackend, type RulerDependencies } from '../rules/ruler.ts'
 
 /** Each part of the backend declares what it needs. The members here serve dashboards, or are passed on as they are. */
@@ -29,6 +30,7 @@ export type BackendDependencies = ReadDependencies &
   StatusDependencies &
   BacktestDependencies &
   RulerDependencies &
+  IncidentDependencies &
   ApiBackend['life'] &
   Pick<ApiBackend, 'appender' | 'pairs' | 'metadata' | 'otlp' | 'profiles' | 'cluster' | 'alertmanager'> &
   Readonly<{
@@ -77,6 +79,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     ruler: rulerBackend(deps),
     documents: deps.documents,
     backtests: backtestBackend(deps),
+    incidents: incidentsBackend(deps, series),
     status: statusBackend(deps),
     admin: {
       deleteSeries: (selectors, startMs, endMs) => {

@@ -44,6 +44,7 @@ import { RemoteWrite } from '../../remote-write/manager.ts'
 import { awsClient } from '../../remote-write/signed-client.ts'
 import { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
 import type { OwnAlertmanager } from '../alertmanager/own-alertmanager.ts'
+import type { Incidents } from '../incidents/incidents.ts'
 import { buildInfo } from './build-info.ts'
 import type { Loaded } from './configuration.ts'
 import { failureLogs } from './failure-log.ts'
@@ -88,6 +89,8 @@ export type RolePorts = Readonly<{
   hive: Readonly<{ membership: Membership; work?: WorkShare; bus: Bus; gossip: GossipHive }> | null
   /** Queries samples in a bucket; default: there is no bucket. */
   history?: HistoryQueries
+  /** Default: incidents are not recorded. */
+  incidents?: Pick<Incidents, 'recorder' | 'ruleSlots'>
   /** Null if this process has no Alertmanager. */
   ownAlertmanager: OwnAlertmanager | null
 }>

@@ -11,6 +11,7 @@ import { DiscoveryManager } from '../../discovery/manager.ts'
 import type { DiscoveryPorts } from '../../discovery/mechanism.ts'
 import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { channels, type Channel } from '../../../protocols/bus/control.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { assignAlerting, discoveredAlertmanagers } from '../../../actors/notifier/control.ts'
 import type { AlertmanagerConnection, Notifier } from '../../../actors/notifier/notifier.ts'
@@ -39,6 +40,7 @@ import {
   type RolePorts,
 } from './role-parts.ts'
 import type { Discovered } from '../hive/setup-warnings.ts'
+import { ruleSlots } from '../incidents/rule-slots.ts'
 import { DurableRuleStore } from '../rules/rule-store.ts'
 import type { Settings } from './settings.ts'
 import type { RequestOwn } from '../hive/request-everyone.ts'
@@ -101,9 +103,13 @@ export class Roles {
       ...ports,
       logger: logger.child({ component: 'rule manager' }),
       dataDirectory: settings.dataDirectory,
+      incidents: ports.incidents?.recorder,
       hasReceivers: settings.flags['web.enable-remote-write-receiver'] || settings.flags['web.enable-otlp-receiver'],
       hasTargets: () => this.#scrapeDiscovery.unseen().length === 0,
     }))
+    const slots = ruleSlots(store, clock)
+    const hasAllRecords = (): boolean => hive === null || allRead(hive.membership.table, recordFormats.ruleRecords)
+    if (ports.incidents !== undefined) ports.incidents.ruleSlots = () => (hasAllRecords() ? slots : null)
     this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, store })
     this.#scrapes = createScrapes(context, this.#pauses, (isStored) => store.noteScrape(isStored))
     const requestOwn: RequestOwn = (channel, request) => this.control.request(channel, request)

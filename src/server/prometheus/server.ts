@@ -70,6 +70,9 @@ import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { takeOver } from '../storage/takeover.ts'
+import { incidentRoutes } from '../../api/prometheus/incident-routes.ts'
+import type { Route } from '../../api/edge/routes.ts'
+import { Incidents } from '../incidents/incidents.ts'
 import { SavedGroups } from '../rules/saved-groups.ts'
 import { TeamRules } from '../rules/team-rules.ts'
 import { ruleChecks } from './rule-checks.ts'
@@ -133,6 +136,7 @@ export class Server {
   readonly #watch: LoopWatch
   readonly #documents: SavedDocuments
   readonly #teamRules: TeamRules
+  readonly #incidents: Incidents
   readonly #scopeLabel = (): string => this.#deps.access?.current().scopeLabel ?? ''
   readonly #configuration: ConfigurationInUse
   #state: 'starting' | 'ready' | 'stopping' = 'starting'
@@ -141,6 +145,7 @@ export class Server {
   #history: ServerHistory | null = null
   #dashboardMaps: DashboardMaps | null = null
   #endSubjects: (() => void) | null = null
+  #incidentRoutes: readonly Route[] = []
   #api: PrometheusApi | null = null
   #deleted: DeletedSeries | null = null
   #otlp: OtlpReceiver | null = null
@@ -160,6 +165,9 @@ export class Server {
       hive: deps.member?.hive ?? null,
       limitBytes: settings.memory.limitBytes,
     })
+    const hive = deps.member?.storage.incidentGossip ?? null
+    this.#incidents = new Incidents(settings, { ...ports, logger, hive, scopeLabel: this.#scopeLabel })
+    if (!settings.isAgent) metrics.collect(() => this.#incidents.metrics())
     this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http: this.#http, metrics, logger })
     this.#notifications = new Notifications(() => clock.nowMs(), settings.flags['web.max-notifications-subscribers'], metrics)
     this.#teamRules = new TeamRules({
@@ -203,7 +211,9 @@ export class Server {
       const { otlpReceiver } = await import('./otlp.ts')
       this.#otlp = otlpReceiver({ ...this.#backendDependencies(), logger: logger.child({ component: 'web' }) })
     }
-    this.#api = await startApi(apiOptions(this.#settings, this.#random), apiBackend(this.#backendDependencies()), {
+    const backend = apiBackend(this.#backendDependencies())
+    this.#incidentRoutes = incidentRoutes(backend)
+    this.#api = await startApi(apiOptions(this.#settings, this.#random), backend, {
       clock: this.#clock,
       logger: logger.child({ component: 'web' }),
       tracer: this.#tracing,
@@ -221,7 +231,8 @@ export class Server {
     const { alertmanager, opening, loaded } = this.#deps
     const hive = this.#deps.member?.storage.gossip ?? null
     if (alertmanager === null) hive?.serve(() => ({ name: '', parts: [] }))
-    await alertmanager?.start({ notices: this.#notifications, store: this.#documents.store('alertmanager'), hive })
+    const ofIncidents = { incidents: this.#incidents.recorder, incidentRoutes: this.#incidentRoutes }
+    await alertmanager?.start({ ...ofIncidents, notices: this.#notifications, store: this.#documents.store('alertmanager'), hive })
     const storage = await opening.storage
     await this.#deps.member?.clockChecked
     const { roles } = (this.#opened = await this.#open(storage))
@@ -327,6 +338,7 @@ export class Server {
       logger,
       hive: member && { ...member.hive, gossip: member.storage.ruleGossip },
       ...(history !== null && { history: history.queries }),
+      incidents: this.#incidents,
       ownAlertmanager: alertmanager?.own() ?? null,
     })
     this.#receiving.onSamples = () => roles.ruleStore.noteReceived()
@@ -393,6 +405,7 @@ export class Server {
     this.#documents.stop()
     await this.#opened?.roles.stop()
     await alertmanager?.stop()
+    await this.#incidents.close()
     await this.#api?.close()
     this.#otlp?.close()
     try {
@@ -538,6 +551,7 @@ export class Server {
       refreshRules: () => configuration.refresh(),
       dashboardMaps: () => this.#dashboardMaps,
       documents: this.#documents,
+      incidents: this.#incidents,
       logger: this.#logger,
       lastConfigMs: () => configuration.appliedMs,
       reloadSucceeded: () => configuration.isReloaded,

@@ -12,7 +12,7 @@ import type { GossipedState } from '../../alerting/state-options.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
-import type { RuleStore } from '../../rules/environment.ts'
+import type { RuleRecorder, RuleStore } from '../../rules/environment.ts'
 import { RuleRecords } from '../../rules/records.ts'
 import { Uptime, uptimeEveryMs, type Downtime } from '../../rules/uptime.ts'
 
@@ -22,6 +22,7 @@ export type RuleStoreDependencies = Readonly<{
   logger: Logger
   dataDirectory: string
   hive: Readonly<{ membership: Pick<Membership, 'table' | 'isIsolated'>; gossip: GossipHive }> | null
+  incidents?: RuleRecorder | undefined
   /** Whether remote write or OTLP is accepted. */
   hasReceivers: boolean
   /** Whether service discovery has reported for all jobs. */
@@ -49,6 +50,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   broadcast: (data: Uint8Array) => void = () => {}
   readonly records: RuleRecords
   readonly uptime: Uptime
+  readonly incidents: RuleRecorder | undefined
   resumedMs = Infinity
   readonly #deps: RuleStoreDependencies
   readonly #path: string
@@ -77,6 +79,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   constructor(deps: RuleStoreDependencies) {
     const { clock, disk, hive, dataDirectory } = (this.#deps = deps)
     this.#path = `${dataDirectory}/rule-state/records`
+    this.incidents = deps.incidents
     this.uptime = new Uptime(clock)
     this.records = new RuleRecords({
       publish: (entry) => {

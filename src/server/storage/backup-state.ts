@@ -1,9 +1,9 @@
-// Adds what a node stores besides samples to its part of a backup: the state of its rules and Alertmanager, pushed groups and saved
-// documents. The files get the paths that they have in a data directory by default.
+// Adds what a node stores besides samples to its part of a backup: the state of its rules and Alertmanager, incidents, pushed groups and
+// saved documents. The files get the paths that they have in a data directory by default.
 import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { entryFiles, pushedGroupsFile, stateFolders } from '../../../protocols/http/backup-responses.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { entryFiles, incidentsFile, pushedGroupsFile, stateFolders } from '../../../protocols/http/backup-responses.ts'
+import { directoryOf, type Disk } from '../../ports/disk.ts'
 import { documentKinds } from '../../documents/kinds.ts'
 
 export type StateSources = Readonly<{
@@ -38,7 +38,26 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
     const end = splitDelimited(bytes, () => {})
     write(file, bytes.subarray(0, end))
   }
+  if (folders.includes(directoryOf(incidentsFile)) && disk.exists(`${dataDirectory}/${incidentsFile}`))
+    copyInPieces(disk, `${dataDirectory}/${incidentsFile}`, `${to}/${incidentsFile}`)
   if (pushedGroups !== undefined) write(pushedGroupsFile, pushedGroups)
   for (const path of Object.values(documentKinds).flatMap(({ directory }) => filesBelow(disk, `${dataDirectory}/${directory}`)))
     if (!path.endsWith('.tmp')) write(path.slice(dataDirectory.length + 1), disk.read(path))
+}
+
+/** For a file that is too large for the memory, and whose reader skips an incomplete end. */
+function copyInPieces(disk: Disk, from: string, to: string): void {
+  disk.makeDirectory(directoryOf(to))
+  const piece = new Uint8Array(1 << 20)
+  const source = disk.open(from, 'read')
+  try {
+    const copy = disk.open(to, 'create')
+    try {
+      for (let at = 0, bytes; (bytes = source.read(piece, at)) > 0; at += bytes) copy.write(piece.subarray(0, bytes), at)
+    } finally {
+      copy.close()
+    }
+  } finally {
+    source.close()
+  }
 }

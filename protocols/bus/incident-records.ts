@@ -1,0 +1,195 @@
+// Incidents in the file `incidents/records` and between nodes. Both are sequences of frames:
+//
+//   length of the rest <varint, padded to 4b> │ magic FF 'P' 'I' '1' <4b> │ CRC-32C of the body <4b, LE> │ body: JSON
+//
+// No UTF-8 text has the byte FF, so a reader finds the next frame after damage. Equal records have equal bytes, so nodes compare checksums.
+import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
+import { crc32c } from '../../src/base/crc32c.ts'
+import type { Labels } from '../../src/model/labels.ts'
+import type { EndReason } from '../http/incidents.ts'
+
+/** `duplicate`: two nodes began an incident for the same alert. The other one, which starts at `atMs`, has the events of both. */
+export type IncidentEnd = Readonly<{ reason: EndReason | 'duplicate'; atMs: number }>
+
+export type IncidentStatus = Readonly<{
+  /** Grows with each change, because an incident is reopened if its alert turns out to be active still. */
+  version: number
+  /** Names the rule that will end the incident; '' if the embedded Alertmanager will. */
+  ruleKey: string
+  end: IncidentEnd | null
+}>
+
+/** Details of a higher rank replace those of a lower one. */
+export const detailRanks = { ofAlertmanager: 0, ofPendingAlert: 1, ofFiringAlert: 2 } as const
+
+export type IncidentDetails = Readonly<{
+  rank: number
+  annotations: Labels
+  generatorUrl: string
+  rule: Readonly<{ expr: string; forMs: number; group: string; file: string; value: string }> | null
+}>
+
+/** One version of a silence. `named` has the labels for which it lists values; it is visible to the tenants that these labels name. */
+type SilenceFields = Readonly<{
+  silenceId: string
+  name: string
+  note: string
+  untilMs: number
+  updatedMs: number
+  named: readonly string[]
+}>
+
+export type RecordedEvent = Readonly<{ atMs: number }> &
+  (
+    | Readonly<{
+        kind: 'notified'
+        receiver: string
+        integration: string
+        status: 'firing' | 'resolved'
+        outcome: 'sent' | 'failed'
+        reason: string
+        error: string
+        /** The number of alerts in the notification. The error may quote any of them. */
+        alerts: number
+      }>
+    | (Readonly<{ kind: 'silenced' | 'acknowledged' }> & SilenceFields)
+    | Readonly<{ kind: 'inhibited'; by: Labels }>
+    | Readonly<{ kind: 'muted'; intervals: readonly string[] }>
+  )
+
+/** Its labels and its start identify an incident. src/incidents/incident.ts merges the other fields. */
+export type IncidentRecord = Readonly<{
+  labels: Labels
+  startMs: number
+  source: 'rule' | 'posted'
+  /** Only divides the space; the scope of a request is applied to the labels. */
+  tenant: string
+  firedMs: number | null
+  status: IncidentStatus
+  details: IncidentDetails
+  addedLabels: Labels
+  /** Sorted and unique. */
+  events: readonly RecordedEvent[]
+  isShortened: boolean
+}>
+
+/** When the record began, and for each group of incidents the latest end that was evicted (src/incidents/eviction.ts). */
+export type IncidentBounds = Readonly<{ beganMs: number; floors: readonly (readonly [group: string, endMs: number])[] }>
+
+/** The sums of a node's checksums, by the first byte of the hash of the labels. */
+export type IncidentDigest = Readonly<{ node: number; sums: readonly number[] }>
+/** Requests the incidents of a bucket of the digest whose checksums are not listed. */
+export type IncidentPull = Readonly<{ bucket: number; known: readonly number[] }>
+
+export type IncidentMessage =
+  | Readonly<{ kind: 'incident'; record: IncidentRecord }>
+  | (Readonly<{ kind: 'bounds' }> & IncidentBounds)
+  | (Readonly<{ kind: 'digest' }> & IncidentDigest)
+  | (Readonly<{ kind: 'pull' }> & IncidentPull)
+
+const silenceFields = ['silenceId', 'name', 'note', 'untilMs', 'updatedMs', 'named']
+const eventFields: Readonly<Record<RecordedEvent['kind'], readonly string[]>> = {
+  notified: ['receiver', 'integration', 'status', 'outcome', 'reason', 'error', 'alerts'],
+  silenced: silenceFields,
+  acknowledged: silenceFields,
+  inhibited: ['by'],
+  muted: ['intervals'],
+}
+
+type EventRow = readonly [number, RecordedEvent['kind'], ...unknown[]]
+type RuleRow = readonly [expr: string, forMs: number, group: string, file: string, value: string]
+type DetailsRow = readonly [rank: number, annotations: Labels, generatorUrl: string, rule: RuleRow | null]
+type StatusRow = readonly [version: number, ruleKey: string, reason: IncidentEnd['reason'] | null, endMs: number]
+type IncidentRow = readonly [Labels, number, IncidentRecord['source'], string, number | null, StatusRow, DetailsRow, Labels, readonly EventRow[], boolean] // prettier-ignore
+
+export function eventRow(event: RecordedEvent): EventRow {
+  return [event.atMs, event.kind, ...eventFields[event.kind].map((field) => (event as Record<string, unknown>)[field])]
+}
+
+export function detailsRow({ rank, annotations, generatorUrl, rule }: IncidentDetails): DetailsRow {
+  return [rank, annotations, generatorUrl, rule && [rule.expr, rule.forMs, rule.group, rule.file, rule.value]]
+}
+
+function rowOf({
+  labels,
+  startMs,
+  source,
+  tenant,
+  firedMs,
+  status,
+  details,
+  addedLabels,
+  events,
+  isShortened,
+}: IncidentRecord): IncidentRow {
+  const statusRow: StatusRow = [status.version, status.ruleKey, status.end?.reason ?? null, status.end?.atMs ?? 0]
+  return [labels, startMs, source, tenant, firedMs, statusRow, detailsRow(details), addedLabels, events.map(eventRow), isShortened]
+}
+
+function eventOf([atMs, kind, ...values]: EventRow): RecordedEvent {
+  const event: Record<string, unknown> = { atMs, kind }
+  eventFields[kind].forEach((field, i) => (event[field] = values[i]))
+  return event as RecordedEvent
+}
+
+function recordOf([
+  labels,
+  startMs,
+  source,
+  tenant,
+  firedMs,
+  statusRow,
+  row,
+  addedLabels,
+  events,
+  isShortened,
+]: IncidentRow): IncidentRecord {
+  const [version, ruleKey, reason, atMs] = statusRow
+  const [rank, annotations, generatorUrl, ruleRow] = row
+  const rule = ruleRow && { expr: ruleRow[0], forMs: ruleRow[1], group: ruleRow[2], file: ruleRow[3], value: ruleRow[4] }
+  const status = { version, ruleKey, end: reason && { reason, atMs } }
+  const details = { rank, annotations, generatorUrl, rule }
+  return { labels, startMs, source, tenant, firedMs, status, details, addedLabels, events: events.map(eventOf), isShortened }
+}
+
+const magic = Buffer.from([0xff, 0x50, 0x49, 0x31])
+const headerBytes = 12
+/** A longer frame is taken for damage. */
+export const frameBytesMax = 2 << 20
+
+const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+
+export function encodeFrame(message: IncidentMessage): Uint8Array {
+  const body = utf8Bytes(JSON.stringify(message.kind === 'incident' ? rowOf(message.record) : message))
+  const frame = Buffer.alloc(headerBytes + body.length)
+  for (let i = 0; i < 4; i++) frame[i] = (((frame.length - 4) >> (7 * i)) & 0x7f) | (i < 3 ? 0x80 : 0)
+  frame.set(magic, 4)
+  frame.writeUInt32LE(crc32c(body), 8)
+  frame.set(body, headerBytes)
+  return frame
+}
+
+/** As a signed number, which needs no memory of its own. */
+export const checksumOf = (frame: Uint8Array): number => frame[8]! | (frame[9]! << 8) | (frame[10]! << 16) | (frame[11]! << 24)
+
+export const isIntact = (frame: Uint8Array): boolean => frame.length > headerBytes && (crc32c(frame, headerBytes) | 0) === checksumOf(frame)
+
+/** @param frame must be intact. */
+export function decodeFrame(frame: Uint8Array): IncidentMessage {
+  const body = JSON.parse(utf8Text(frame.subarray(headerBytes))) as IncidentRow | IncidentMessage
+  return 'kind' in body ? body : { kind: 'incident', record: recordOf(body) }
+}
+
+/** The intact frames that begin before `until`, as views with their offsets. Everything between them is skipped. */
+export function* framesIn(bytes: Uint8Array, until = bytes.length): Generator<Readonly<{ frame: Uint8Array; offset: number }>> {
+  const buffer = bufferOf(bytes)
+  for (let at = buffer.indexOf(magic, 4); at >= 0 && at - 4 < until;) {
+    const offset = at - 4
+    let length = 4
+    for (let i = 0; i < 4; i++) length += (bytes[offset + i]! & 0x7f) << (7 * i)
+    const frame = bytes.subarray(offset, offset + length)
+    const isValid = length <= frameBytesMax && frame.length === length && isIntact(frame)
+    if (isValid) yield { frame, offset }
+    at = buffer.indexOf(magic, at + (isValid ? length : 1))
+  }
+}

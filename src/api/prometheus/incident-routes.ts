@@ -1,0 +1,100 @@
+// The record of incidents. protocols/http/incidents.ts describes the routes. The embedded Alertmanager has them too, for amtool.
+import {
+  incidentsPath,
+  incidentStates,
+  type Incident,
+  type IncidentList,
+  type IncidentState,
+  type IncidentSummary,
+} from '../../../protocols/http/incidents.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { timeZone, type TimeZone } from '../../base/time-zone.ts'
+import { quote } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { checkPatterns } from '../../model/matching.ts'
+import { success } from '../edge/envelope.ts'
+import type { Form } from '../edge/form.ts'
+import type { ApiRequest, Route } from '../edge/routes.ts'
+import { invalidParameter, limitOf, maxTimeMs, minTimeMs, timeOr } from './parameters.ts'
+import type { QueryLanguage } from './query-routes.ts'
+
+/** The backend applies the scope. */
+export type IncidentRequest = Pick<ApiRequest, 'scope' | 'cancellation'>
+export type WithWarnings<T> = Readonly<{ data: T; warnings: readonly string[] }>
+
+type Filter = Readonly<{
+  startMs: number
+  endMs: number
+  selectors: readonly (readonly Matcher[])[]
+  receiver: string
+  states: readonly IncidentState[]
+}>
+
+export interface IncidentsBackend {
+  list(request: IncidentRequest, filter: Filter, page: Readonly<{ limit: number; after: string }>): Promise<WithWarnings<IncidentList>>
+  summary(request: IncidentRequest, filter: Filter, zone: TimeZone): Promise<WithWarnings<IncidentSummary>>
+  /** These two throw NOT_FOUND. */
+  get(request: IncidentRequest, id: string): Promise<WithWarnings<Incident>>
+  markdown(request: IncidentRequest, id: string, zone: TimeZone): Promise<WithWarnings<string>>
+}
+
+const limitDefault = 100
+const limitMax = 1_000
+const selectorsMax = 100
+
+export function incidentRoutes({ incidents, language }: Readonly<{ incidents: IncidentsBackend; language: QueryLanguage }>): Route[] {
+  const route = (path: string, respond: (request: ApiRequest) => Promise<WithWarnings<unknown>>): Route => ({
+    methods: ['GET'],
+    path: incidentsPath + path,
+    right: 'read',
+    forTenants: true,
+    api: true,
+    serverOnly: true,
+    async handler(request) {
+      request.form.demand()
+      const { data, warnings } = await respond(request)
+      return success(data, warnings)
+    },
+  })
+  return [
+    route('', (request) => {
+      const limit = limitOf(request.form) || limitDefault
+      if (limit > limitMax) throw invalidParameter('limit', `must be at most ${limitMax}; use "after" for further pages`)
+      return incidents.list(request, filterOf(request.form, language), { limit, after: request.form.first('after') })
+    }),
+    route('/summary', (request) => incidents.summary(request, filterOf(request.form, language), zoneOf(request.form))),
+    route('/:id', (request) => incidents.get(request, request.parameters['id']!)),
+    route('/:id/markdown', (request) => incidents.markdown(request, request.parameters['id']!, zoneOf(request.form))),
+  ]
+}
+
+function filterOf(form: Form, language: QueryLanguage): Filter {
+  const [startMs, endMs] = [timeOr(form, 'start', minTimeMs), timeOr(form, 'end', maxTimeMs)]
+  if (endMs < startMs) throw invalidParameter('end', 'must not be before the start')
+  const states = form.all('state').map((text) => {
+    const state = incidentStates.find((one) => one === text)
+    if (state === undefined) throw invalidParameter('state', `${quote(text)} is not one of ${incidentStates.join(', ')}`)
+    return state
+  })
+  const selectors = selectorsOf(form.all('match[]'), language)
+  const shownStates = states.length > 0 ? [...new Set(states)] : incidentStates.filter((state) => state !== 'cleared')
+  return { startMs, endMs, selectors, receiver: form.first('receiver'), states: shownStates }
+}
+
+/** Unlike for series, a selector such as `{severity!="info"}` is allowed. */
+function selectorsOf(texts: readonly string[], language: QueryLanguage): Filter['selectors'] {
+  if (texts.length > selectorsMax) throw invalidParameter('match[]', `there are more than ${selectorsMax}`)
+  try {
+    const selectors = texts.map((text) => language.selector(text))
+    checkPatterns(selectors.flat())
+    return selectors
+  } catch (thrown) {
+    throw thrown instanceof PromhiveError ? invalidParameter('match[]', thrown.message) : thrown
+  }
+}
+
+function zoneOf(form: Form): TimeZone {
+  const zone = timeZone(form.first('timezone'))
+  if (zone === null) throw invalidParameter('timezone', `${quote(form.first('timezone'))} is not a zone such as Europe/Berlin`)
+  return zone
+}

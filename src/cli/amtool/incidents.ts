@@ -1,0 +1,87 @@
+// `incident query`, `summary` and `show`: the record of incidents, which a Promhive server and its embedded Alertmanager both offer.
+import { incidentsPath, type IncidentList, type IncidentSummary, type ListedIncident } from '../../../protocols/http/incidents.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { roundedDuration } from '../../incidents/markdown.ts'
+import { parseDuration } from '../../model/duration.ts'
+import { labelsFromObject, printLabels, quote, withLabel } from '../../model/labels.ts'
+import { Refusal, type Parameters } from './client.ts'
+import { layOutColumns } from './columns.ts'
+import { matchersOf } from './matchers.ts'
+import type { Session } from './session.ts'
+
+export type IncidentFlags = Readonly<{
+  since: string
+  until: string
+  receiver: string
+  state: readonly string[]
+  limit: string
+  after: string
+  timezone: string
+}>
+
+async function request<T>(session: Session, path: string, parameters: Parameters): Promise<T> {
+  try {
+    const given = parameters.filter(([, value]) => value !== '')
+    const { data, warnings = [] } = await session.client().get<{ data?: T; warnings?: string[] }>(incidentsPath + path, given)
+    if (data === undefined) throw new PromhiveError('UNAVAILABLE', 'the response has no incidents: is this a Promhive server?')
+    for (const warning of warnings) session.io.printError(`Warning: ${printable(warning)}`)
+    return data
+  } catch (thrown) {
+    if (!(thrown instanceof Refusal) || thrown.status !== 404 || thrown.message.includes('there is no incident')) throw thrown
+    throw new PromhiveError('NOT_FOUND', 'this Alertmanager has no record of incidents: give the URL of `promhive serve`')
+  }
+}
+
+function filterOf(words: readonly string[], { since, until, receiver, state }: IncidentFlags, session: Session): Parameters {
+  const timeOf = (text: string): string => {
+    const { ms, problem } = parseDuration(text)
+    return problem === null ? String((session.nowMs() - ms) / 1000) : text
+  }
+  const matchers = matchersOf(words, session.mode).map(({ name, kind, value }) => `${quote(name)}${kind}${quote(value)}`)
+  const selector = matchers.length === 0 ? '' : `{${matchers.join(',')}}`
+  const states = state.map((one) => ['state', one] as const)
+  return [['start', timeOf(since)], ['end', timeOf(until)], ['match[]', selector], ['receiver', receiver], ...states] // prettier-ignore
+}
+
+const zoneOf = ({ timezone }: Pick<IncidentFlags, 'timezone'>): string => timezone || new Intl.DateTimeFormat().resolvedOptions().timeZone
+const printable = (text: string): string => text.replace(/\p{Cc}/gu, ' ')
+const table = (rows: readonly (readonly (string | number)[])[]): string =>
+  layOutColumns(rows.map((row) => row.map((cell) => printable(String(cell))).join('\t')).join('\n'))
+
+export async function queryIncidents(words: readonly string[], flags: IncidentFlags, json: boolean, session: Session): Promise<void> {
+  const page = [['limit', flags.limit], ['after', flags.after]] as const // prettier-ignore
+  const list = await request<IncidentList>(session, '', [...filterOf(words, flags, session), ...page])
+  if (json) return session.io.print(JSON.stringify(list))
+  const rowOf = ({ id, labels, state, startMs, firedMs, endMs, receivers }: ListedIncident): string[] => [
+    id,
+    labels['alertname'] ?? '',
+    state,
+    session.printer.date(new Date(firedMs ?? startMs).toISOString()),
+    roundedDuration(Math.max(0, (endMs ?? session.nowMs()) - (firedMs ?? startMs))),
+    receivers.join(','),
+    printLabels(withLabel(labelsFromObject(labels), 'alertname', '')),
+  ]
+  session.io.print(table([['ID', 'Alertname', 'State', 'Since', 'Duration', 'Notified', 'Labels'], ...list.incidents.map(rowOf)]))
+  if (list.next !== null) session.io.printError(`There are ${list.total} in all. The next page: --after=${list.next}`)
+}
+
+export async function summarizeIncidents(words: readonly string[], flags: IncidentFlags, json: boolean, session: Session): Promise<void> {
+  const summary = await request<IncidentSummary>(session, '/summary', [...filterOf(words, flags, session), ['timezone', zoneOf(flags)]])
+  if (json) return session.io.print(JSON.stringify(summary))
+  const rows = [...summary.rules, { ...summary.total, name: 'Total' }].map((one) => [
+    one.name,
+    one.incidents,
+    one.paged,
+    one.atNight,
+    one.short,
+    roundedDuration(one.firingMs),
+  ])
+  session.io.print(table([['Alertname', 'Incidents', 'Paged', 'At night', 'Under 5m', 'Fired for'], ...rows]))
+  if (summary.rulesLeftOut > 0) session.io.printError(`${summary.rulesLeftOut} more rules are counted in the total`)
+}
+
+export async function showIncident(id: string, flags: Pick<IncidentFlags, 'timezone'>, json: boolean, session: Session): Promise<void> {
+  if (!/^[\w-]+$/.test(id) || id === 'summary') throw new PromhiveError('BAD_REQUEST', `${quote(id)} is not the id of an incident`)
+  if (json) return session.io.print(JSON.stringify(await request(session, `/${id}`, [])))
+  session.io.write(await request<string>(session, `/${id}/markdown`, [['timezone', zoneOf(flags)]]))
+}

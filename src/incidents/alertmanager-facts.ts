@@ -1,0 +1,184 @@
+// Records what the embedded Alertmanager knows: the alerts that other programs post, and for all alerts who was notified and what muted
+// them. An alert of an own rule names its incident in its origin, whatever relabelling has made of its labels.
+import { detailRanks, type IncidentEnd, type RecordedEvent } from '../../protocols/bus/incident-records.ts'
+import { isResolved, type Alert } from '../alerting/alerts/alert.ts'
+import { hasEnded, versionOf } from '../alerting/alerts/versions.ts'
+import { acknowledgementOf, covers } from '../alerting/muting/acknowledgements.ts'
+import type { NotificationResult } from '../alerting/notifying/dependencies.ts'
+import type { GroupSnapshot } from '../alerting/notifying/group-snapshot.ts'
+import { silenceState, type Silence, type Silences } from '../alerting/shared-state.ts'
+import { listedValues } from '../alerting/silence-tenants.ts'
+import type { Steps } from '../base/steps.ts'
+import { labelPairs, labelValue, type Labels } from '../model/labels.ts'
+import { compileMatchers } from '../model/matching.ts'
+import { amend, hashOfLabels, markDuplicate, nextStatus, setEnd, withoutEvents } from './facts.ts'
+import type { IndexEntry } from './incident-index.ts'
+import { hasSameCause, keptAnnotations, shortened } from './incident.ts'
+import type { IncidentStore } from './store.ts'
+
+const textCharactersMax = 1_000
+const urlCharactersMax = 8_192
+
+export type AlertmanagerFactsDependencies = Readonly<{
+  store: IncidentStore
+  tenantLabel: () => string
+  /** Whether the store has what the other nodes have recorded. Until then, an incident may look active although it has ended. */
+  isCurrent: () => boolean
+}>
+
+export class AlertmanagerFacts {
+  readonly #deps: AlertmanagerFactsDependencies
+
+  constructor(deps: AlertmanagerFactsDependencies) {
+    this.#deps = deps
+  }
+
+  /** Brings the incidents of these versions of alerts up to date, and returns them. */
+  *received(alerts: readonly Alert[], silences: Pick<Silences, 'matching'>): Steps<Set<IndexEntry>> {
+    const { store } = this.#deps
+    const entries = new Set<IndexEntry>()
+    for (const alert of alerts) {
+      yield
+      const entry = this.#incidentOf(alert)
+      if (entry === undefined) continue
+      entries.add(entry)
+      const end = endOf(alert)
+      if (end === null ? mustReopen(entry, alert) : entry.endMs === null || entry.traits.endReason === 'unknown') setEnd(store, entry, end)
+      const [addedLabels, firedMs] = [addedLabelsOf(alert), alert.startsAt.ms]
+      // The other server of an HA pair may report an earlier start
+      const isEarlier = entry.firedMs === null || (alert.origin === undefined && firedMs < entry.firedMs)
+      if (isEarlier) amend(store, entry, () => ({ firedMs }))
+      if (addedLabels.length > 0 && entry.traits.addedLabels.length === 0) amend(store, entry, () => ({ addedLabels }))
+      const nowMs = store.options.clock.nowMs()
+      for (const silence of silences.matching(alert.identity.labels))
+        if (silenceState(silence, nowMs) === 'active' && silence.startsAtMs < alert.endsAt.ms) this.#silenced(entry, alert, silence)
+    }
+    return entries
+  }
+
+  /** Records a new, changed or expired silence for the firing alerts that it matches. */
+  *silenceChanged(silence: Silence, alerts: () => Iterable<Alert>): Steps {
+    const nowMs = this.#deps.store.options.clock.nowMs()
+    if (silenceState(silence, nowMs) === 'pending' || silence.endsAtMs <= silence.startsAtMs) return
+    const sets = silence.matcherSets.map(compileMatchers)
+    let count = 0
+    for (const alert of alerts()) {
+      if (++count % 256 === 0) yield
+      if (hasEnded(alert) || silence.endsAtMs <= alert.startsAt.ms) continue
+      if (!sets.some((set) => set.every((matcher) => matcher.matches(labelValue(alert.identity.labels, matcher.name))))) continue
+      const entry = this.#incidentOf(alert)
+      if (entry !== undefined) this.#silenced(entry, alert, silence)
+      yield
+    }
+  }
+
+  /** All nodes record the same event, because it has none of their clocks. */
+  #silenced(entry: IndexEntry, alert: Alert, silence: Silence): void {
+    const acknowledgement = acknowledgementOf(silence)
+    if (acknowledgement !== null && !covers(acknowledgement, alert)) return
+    const { id: silenceId, matcherSets, updatedAtMs: updatedMs } = silence
+    const names = Array.from(labelPairs(alert.identity.labels), ([name]) => name)
+    const event: RecordedEvent = {
+      kind: acknowledgement === null ? 'silenced' : 'acknowledged',
+      atMs: Math.max(silence.startsAtMs, entry.firedMs ?? entry.startMs),
+      silenceId,
+      name: shortened(silence.createdBy, textCharactersMax),
+      note: shortened(acknowledgement?.note ?? silence.comment, textCharactersMax),
+      untilMs: silence.endsAtMs,
+      updatedMs,
+      named: names.filter((name) => matcherSets.every((set) => listedValues(set, name) !== null)),
+    }
+    const isSame = (one: RecordedEvent): boolean =>
+      'silenceId' in one && one.silenceId === silenceId && one.updatedMs === updatedMs && one.untilMs === silence.endsAtMs
+    this.#add(entry, event, (events) => events.some(isSame))
+  }
+
+  *notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): Steps {
+    const { receiver, integration, outcome, reason, atMs } = result
+    const shared = { kind: 'notified', atMs, receiver, integration, outcome, reason, alerts: alerts.length } as const
+    const error = shortened(result.error, textCharactersMax)
+    for (const alert of alerts) {
+      yield
+      const status = isResolved(alert, snapshotMs) ? 'resolved' : 'firing'
+      const entry = this.#incidentOf(alert)
+      if (entry === undefined) continue
+      this.#add(entry, { ...shared, status, error }, (events) => {
+        const last = events.findLast((one) => one.kind === 'notified' && one.receiver === receiver && one.integration === integration)
+        return outcome === 'failed' && last?.kind === 'notified' && last.outcome === 'failed' && last.status === status
+      })
+    }
+  }
+
+  /** Each flush finds the same again, so only the first is recorded. */
+  *suppressed({ atMs, inhibited, muted, mutedBy }: GroupSnapshot, alerts: readonly Alert[]): Steps {
+    const events = new Map<string, RecordedEvent>()
+    for (const { alert, by } of inhibited) events.set(alert.key, { kind: 'inhibited', atMs, by: by.source.labels })
+    for (const { key } of muted) events.set(key, { kind: 'muted', atMs, intervals: mutedBy })
+    for (const alert of alerts) {
+      yield
+      const event = events.get(alert.identity.key)
+      const entry = event && this.#incidentOf(alert)
+      if (entry !== undefined) this.#add(entry, event!, (known) => known.some((one) => hasSameCause(one, event!)))
+    }
+  }
+
+  #add(entry: IndexEntry, event: RecordedEvent, isKnown: (events: readonly RecordedEvent[]) => boolean): void {
+    amend(this.#deps.store, entry, ({ events }) => (isKnown(events) ? null : { events: [event] }))
+  }
+
+  /** Creates the incident if it is new, or if the facts of the node that evaluates its rule have yet to arrive. */
+  #incidentOf(alert: Alert): IndexEntry | undefined {
+    const { store, tenantLabel } = this.#deps
+    const { origin, identity, startsAt } = alert
+    const labels = origin?.labels ?? identity.labels
+    const source = origin === undefined ? 'posted' : 'rule'
+    const hash = hashOfLabels(labels)
+    const startMs = origin?.beganAtMs ?? origin?.activeAtMs ?? startsAt.ms
+    const overlapping = origin?.beganAtMs === undefined ? this.#overlapping(hash, alert, source) : undefined
+    const known = overlapping ?? store.index.find(hash, startMs)
+    if (known !== undefined) return known.traits.endReason === 'duplicate' ? store.index.find(hash, known.endMs!) : known
+    // Senders repeat resolutions, and one without a start begins at its end
+    if (alert.endsAt.ms <= startsAt.ms) return undefined
+    const details = {
+      rank: detailRanks.ofAlertmanager,
+      annotations: keptAnnotations(alert.annotations),
+      generatorUrl: origin === undefined && alert.generatorUrl.length <= urlCharactersMax ? alert.generatorUrl : '',
+      rule: null,
+    }
+    const [tenant, status] = [labelValue(labels, tenantLabel()), nextStatus(undefined, endOf(alert))]
+    return store.put({ labels, startMs, source, tenant, firedMs: startsAt.ms, status, details, ...withoutEvents }, 'own')
+  }
+
+  /**
+   * The incident of an alert that names none. As in the Alertmanager, updates whose times overlap are the same incident. If the servers of
+   * an HA pair have posted to different nodes at the same time, each has begun one, and the earlier one continues.
+   */
+  #overlapping(hash: string, { startsAt, endsAt }: Alert, source: 'posted' | 'rule'): IndexEntry | undefined {
+    const { store, isCurrent } = this.#deps
+    const entries = store.index.withLabels(hash)
+    let found: IndexEntry | undefined
+    for (let i = entries.length - 1; i >= 0; i--) {
+      const entry = entries[i]!
+      if (entry.traits.source !== source || entry.traits.endReason === 'duplicate' || entry.startMs > endsAt.ms) continue
+      if ((entry.endMs ?? Infinity) <= Math.max(startsAt.ms, found?.startMs ?? -Infinity)) break
+      if (found !== undefined && !isCurrent()) break
+      if (found !== undefined) markDuplicate(store, found, entry)
+      found = entry
+    }
+    return found
+  }
+}
+
+function endOf(alert: Alert): IncidentEnd | null {
+  return hasEnded(alert) ? { reason: alert.hasExpired === true ? 'expired' : 'resolved', atMs: alert.endsAt.ms } : null
+}
+
+/** An update from before the end comes from a node that is behind. A rule reopens its incidents itself. */
+function mustReopen({ endMs, traits }: IndexEntry, alert: Alert): boolean {
+  return endMs !== null && traits.ruleKey === '' && (traits.endReason === 'unknown' || versionOf(alert) > endMs)
+}
+
+function addedLabelsOf({ identity, origin }: Alert): Labels {
+  if (origin === undefined || origin.labels === identity.labels) return []
+  return [...labelPairs(identity.labels)].filter(([name, value]) => labelValue(origin.labels, name) !== value).flat()
+}

@@ -1,0 +1,64 @@
+// Chooses the incidents that must go when the record is too large. The tenants that take the most space lose some, and there the rules
+// that take the most lose their oldest, so a flapping rule pushes out nobody else. Alerts that never fired count as a rule of their own.
+//
+// The choice is a floor for each group: its incidents that ended until then are gone. Nodes exchange floors and keep the highest. A list
+// of evicted ids would grow without bound, and without either, nodes would fetch evicted incidents from each other for ever.
+import { sizeOf, type IndexEntry, type Traits } from './incident-index.ts'
+
+/** If rules with no more incidents than this fill the record, their tenant loses its oldest. That bounds the number of floors. */
+const keptPerRule = 10
+
+export type Evictable = Readonly<{ traits: Pick<Traits, 'tenant' | 'name'>; firedMs: number | null; endMs: number | null }>
+export type Floors = ReadonlyMap<string, number>
+/** Without a name, it is the whole tenant. */
+export type FloorGroup = readonly [tenant: string, name?: string, hasFired?: boolean]
+
+const groupKey = (...group: FloorGroup): string => JSON.stringify(group)
+const ruleKeyOf = ({ traits, firedMs }: Evictable): string => groupKey(traits.tenant, traits.name, firedMs !== null)
+export const parseFloorGroup = (key: string): FloorGroup => JSON.parse(key) as FloorGroup
+
+export function isBelowFloor(incident: Evictable, floors: Floors): boolean {
+  if (incident.endMs === null || floors.size === 0) return false
+  return incident.endMs <= Math.max(floors.get(ruleKeyOf(incident)) ?? -Infinity, floors.get(groupKey(incident.traits.tenant)) ?? -Infinity)
+}
+
+/** The floors that free at least `excess`, as far as incidents that have ended can. */
+export function floorsToFree(entries: readonly IndexEntry[], excess: number): Map<string, number> {
+  const floors = new Map<string, number>()
+  const ended = entries.filter(({ endMs }) => endMs !== null)
+  for (const [tenant, ofTenant, tenantExcess] of largest(
+    Map.groupBy(ended, ({ traits }) => traits.tenant),
+    excess,
+  )) {
+    // prettier-ignore
+    let left = tenantExcess
+    for (const [rule, ofRule, ruleExcess] of largest(Map.groupBy(ofTenant, ruleKeyOf), tenantExcess)) {
+      const oldest = oldestOf(ofRule, ruleExcess, ofRule.length - keptPerRule)
+      if (oldest.length > 0) floors.set(rule, oldest.at(-1)!.endMs!)
+      left -= totalSize(oldest)
+    }
+    if (left <= 0) continue
+    const others = ofTenant.filter((entry) => !isBelowFloor(entry, floors))
+    const oldest = oldestOf(others, tenantExcess - totalSize(ofTenant) + totalSize(others), Infinity)
+    if (oldest.length > 0) floors.set(groupKey(tenant), oldest.at(-1)!.endMs!)
+  }
+  return floors
+}
+
+const totalSize = (entries: readonly IndexEntry[]): number => entries.reduce((sum, entry) => sum + sizeOf(entry), 0)
+
+/** Cuts the largest groups down to the same size, so that `excess` is freed. Returns these groups, each with its part of the excess. */
+function largest(groups: ReadonlyMap<string, IndexEntry[]>, excess: number): (readonly [string, IndexEntry[], number])[] {
+  const sized = Array.from(groups, ([key, entries]) => ({ key, entries, size: totalSize(entries) })).sort((a, b) => b.size - a.size)
+  let [count, sum, level] = [0, 0, -Infinity]
+  while (count < sized.length && sized[count]!.size > level) level = ((sum += sized[count++]!.size) - excess) / count
+  return sized.slice(0, count).map(({ key, entries, size }) => [key, entries, size - level])
+}
+
+/** The incidents that ended first, until their size reaches `size` or their number `countMax`. */
+function oldestOf(entries: readonly IndexEntry[], size: number, countMax: number): IndexEntry[] {
+  const sorted = entries.toSorted((a, b) => a.endMs! - b.endMs!)
+  let count = 0
+  for (let freed = 0; count < Math.min(sorted.length, countMax) && freed < size; count++) freed += sizeOf(sorted[count]!)
+  return sorted.slice(0, count)
+}

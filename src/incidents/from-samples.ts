@@ -1,0 +1,100 @@
+// Reads the incidents from before the record out of the raw samples of ALERTS. An incident is a run of samples of one alert, pending or
+// firing, up to a staleness marker or a gap. Runs are followed beyond the requested range, so that times and ids do not depend on it.
+import { detailRanks, type IncidentRecord } from '../../protocols/bus/incident-records.ts'
+import { labelsKey, labelValue, metricNameLabel, withoutLabels, type Labels } from '../model/labels.ts'
+import { equals, type Matcher } from '../model/matcher.ts'
+import { metadataLabels } from '../model/metadata.ts'
+import { matcherOfValues } from '../model/scope.ts'
+import { isStaleAt } from '../model/staleness.ts'
+import { withoutEvents } from './facts.ts'
+
+export type RawSeries = Readonly<{ labels: Labels; times: Float64Array; values: Float64Array }>
+
+export type SampleSource = Readonly<{
+  /** Both ends are included. */
+  select: (matchers: readonly Matcher[], startMs: number, endMs: number) => Promise<readonly RawSeries[]>
+  /** Samples of an alert that are further apart belong to different incidents. */
+  gapMs: number
+  /** No samples outside of this range are read. */
+  oldestMs: number
+  newestMs: number
+}>
+
+/** `endMs` is the time of the staleness marker, if there is one. */
+type Run = { startMs: number; firedMs: number | null; lastMs: number; endMs: number | null }
+type AlertRuns = { readonly labels: Labels; readonly runs: Run[] }
+
+const pieceMs = 86_400_000
+const notOfAlert = new Set([...metadataLabels, metricNameLabel, 'alertstate'])
+
+/** The incidents that were active in the range, and whose labels pass `accepts`. `matchers` only narrow the reads. */
+export async function incidentsFromSamples(
+  source: SampleSource,
+  range: Readonly<{ startMs: number; endMs: number }>,
+  matchers: readonly Matcher[],
+  accepts: (labels: Labels) => boolean,
+): Promise<IncidentRecord[]> {
+  const { gapMs, oldestMs, newestMs } = source
+  const alerts = new Map<string, AlertRuns>()
+  const read = async (startMs: number, endMs: number, names: readonly string[] | null): Promise<void> => {
+    const selector = [equals(metricNameLabel, 'ALERTS'), ...matchers, ...(names === null ? [] : [matcherOfValues('alertname', names)])]
+    for (const series of await source.select(selector, startMs, endMs)) {
+      const labels = withoutLabels(series.labels, notOfAlert)
+      if (!accepts(labels)) continue
+      const key = labelsKey(labels)
+      if (!alerts.has(key)) alerts.set(key, { labels, runs: [] })
+      addRuns(series, gapMs, alerts.get(key)!.runs)
+    }
+  }
+  const inRange = ({ runs }: AlertRuns): Run[] =>
+    joined(runs, gapMs).filter((run) => run.startMs <= range.endMs && (run.endMs ?? run.lastMs) >= range.startMs)
+  const namesWith = (isCut: (run: Run) => boolean): string[] => [
+    ...new Set([...alerts.values()].filter((alert) => inRange(alert).some(isCut)).map(({ labels }) => labelValue(labels, 'alertname'))),
+  ]
+  let [fromMs, toMs] = [Math.max(oldestMs, range.startMs - gapMs), Math.min(newestMs, range.endMs + gapMs)]
+  if (fromMs > toMs) return []
+  for (let atMs = fromMs; atMs <= toMs; atMs += pieceMs) await read(atMs, Math.min(toMs, atMs + pieceMs - 1), null)
+  for (let names; fromMs > oldestMs && (names = namesWith((run) => run.startMs - gapMs < fromMs)).length > 0; fromMs -= pieceMs)
+    await read(Math.max(oldestMs, fromMs - pieceMs), fromMs - 1, names)
+  const isOpen = (run: Run): boolean => run.endMs === null && run.lastMs + gapMs > toMs
+  for (let names; toMs < newestMs && (names = namesWith(isOpen)).length > 0; toMs += pieceMs)
+    await read(toMs + 1, Math.min(newestMs, toMs + pieceMs), names)
+  return [...alerts.values()].flatMap((alert) => inRange(alert).map((run) => recordOf(alert.labels, run)))
+}
+
+/** A marker whose samples are in the previous piece becomes a run without samples. */
+function addRuns({ labels, times, values }: RawSeries, gapMs: number, runs: Run[]): void {
+  const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
+  const isFiring = labelValue(labels, 'alertstate') === 'firing'
+  let run: Run | null = null
+  for (let i = 0; i < times.length; i++) {
+    const [atMs, isMarker] = [times[i]!, isStaleAt(bits, i)]
+    if (run === null || run.endMs !== null || atMs - run.lastMs > gapMs)
+      runs.push((run = { startMs: atMs, firedMs: isFiring && !isMarker ? atMs : null, lastMs: -Infinity, endMs: null }))
+    if (isMarker) run.endMs = atMs
+    else run.lastMs = atMs
+  }
+}
+
+/** Joins the runs of consecutive pieces, and a pending run with the firing one that begins at its marker. */
+function joined(runs: readonly Run[], gapMs: number): Run[] {
+  const all: Run[] = []
+  for (const run of runs.toSorted((a, b) => a.startMs - b.startMs || a.lastMs - b.lastMs)) {
+    const last = all.at(-1)
+    if (last !== undefined && run.startMs <= (last.endMs ?? last.lastMs + gapMs)) {
+      const isLater = Math.max(run.lastMs, run.endMs ?? -Infinity) >= Math.max(last.lastMs, last.endMs ?? -Infinity)
+      Object.assign(
+        last,
+        { firedMs: last.firedMs ?? run.firedMs, lastMs: Math.max(last.lastMs, run.lastMs) },
+        isLater && { endMs: run.endMs },
+      )
+    } else if (run.lastMs > -Infinity) all.push({ ...run })
+  }
+  return all
+}
+
+function recordOf(labels: Labels, { startMs, firedMs, lastMs, endMs }: Run): IncidentRecord {
+  const end = endMs === null ? ({ reason: 'unknown', atMs: lastMs } as const) : ({ reason: 'resolved', atMs: endMs } as const)
+  const details = { rank: detailRanks.ofAlertmanager, annotations: [], generatorUrl: '', rule: null }
+  return { labels, startMs, source: 'rule', tenant: '', firedMs, status: { version: 0, ruleKey: '', end }, details, ...withoutEvents }
+}

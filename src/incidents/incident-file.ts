@@ -1,0 +1,108 @@
+// The file of incidents: frames are appended, read by their offsets, and from time to time copied to a new file without the outdated
+// ones. Unlike the other state files, it is never in memory as a whole. Methods throw as the disk does, and must not overlap, except `read`.
+import { frameBytesMax, framesIn } from '../../protocols/bus/incident-records.ts'
+import type { Steps } from '../base/steps.ts'
+import { directoryOf, makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
+
+const pieceBytes = 4 << 20
+const batchBytes = 256 << 10
+
+export class IncidentFile {
+  /** The end of the last intact frame. */
+  bytes = 0
+  readonly #disk: Disk
+  readonly #path: string
+  /** Null while there is no file, so that a server without alerts has none. */
+  #file: DiskFile | null = null
+  #isNameDurable = true
+
+  constructor(disk: Disk, path: string) {
+    this.#disk = disk
+    this.#path = path
+  }
+
+  /** Passes each intact frame to `take`. Returns the number of damaged bytes between them. May be repeated after a failure. */
+  *load(take: (frame: Uint8Array, offset: number) => void): Steps<number> {
+    if (!this.#disk.exists(this.#path)) return 0
+    const file = (this.#file ??= this.#disk.open(this.#path, 'append'))
+    const size = file.size()
+    const piece = new Uint8Array(Math.min(size, pieceBytes + frameBytesMax))
+    let [intactBytes, end] = [0, 0]
+    for (let start = 0; start < size; start = Math.max(end, start + pieceBytes)) {
+      for (const { frame, offset } of framesIn(piece.subarray(0, file.read(piece, start)), pieceBytes)) {
+        take(frame, start + offset)
+        intactBytes += frame.length
+        end = start + offset + frame.length
+        yield
+      }
+    }
+    // The next frames overwrite what a crash has left after the last one
+    this.bytes = end
+    return end - intactBytes
+  }
+
+  read(offset: number, bytes: number): Uint8Array {
+    const frame = new Uint8Array(bytes)
+    return frame.subarray(0, this.#file!.read(frame, offset))
+  }
+
+  /** Resolves to the offset of the first frame, when all are durable. */
+  async append(frames: readonly Uint8Array[]): Promise<number> {
+    if (this.#file === null) {
+      makeDurableDirectory(this.#disk, directoryOf(this.#path))
+      this.#file = this.#disk.open(this.#path, 'append')
+      this.#isNameDurable = false
+    }
+    const [offset, bytes] = [this.bytes, Buffer.concat(frames)]
+    await this.#file.writeSynced([bytes], offset)
+    if (!this.#isNameDurable) await this.#disk.syncNames(directoryOf(this.#path))
+    this.#isNameDurable = true
+    this.bytes += bytes.length
+    return offset
+  }
+
+  /**
+   * Replaces the file by one with these frames. Until then, `read` uses the old one.
+   * @param onReplaced is called at the moment from which offsets refer to the new file.
+   */
+  async replace(frames: Iterable<Uint8Array>, onReplaced: () => void): Promise<void> {
+    const draft = `${this.#path}.new`
+    const file = this.#disk.open(draft, 'create')
+    let end = 0
+    try {
+      for (const batch of batchesOf(frames)) {
+        await file.writeSynced([batch], end)
+        end += batch.length
+      }
+      this.#disk.rename(draft, this.#path)
+    } catch (thrown) {
+      file.close()
+      // On a full disk, the incomplete file would take the last free bytes
+      this.#disk.remove(draft)
+      throw thrown
+    }
+    const before = this.#file
+    this.#file = file
+    this.bytes = end
+    // Both files have the same incidents, so the name matters only from the next append on
+    this.#isNameDurable = false
+    onReplaced()
+    before?.close()
+  }
+
+  close(): void {
+    this.#file?.close()
+  }
+}
+
+function* batchesOf(frames: Iterable<Uint8Array>): Generator<Uint8Array> {
+  const batch: Uint8Array[] = []
+  let bytes = 0
+  for (const frame of frames) {
+    batch.push(frame)
+    if ((bytes += frame.length) < batchBytes) continue
+    yield Buffer.concat(batch.splice(0))
+    bytes = 0
+  }
+  if (batch.length > 0) yield Buffer.concat(batch)
+}

@@ -1,0 +1,164 @@
+// What stays in memory of each incident: enough to filter and count, to find it in the file, and to compare nodes.
+import { checksumOf, type IncidentEnd, type IncidentRecord } from '../../protocols/bus/incident-records.ts'
+import { labelValue, type Labels } from '../model/labels.ts'
+import { hashOfTexts, printIncidentId, receiversOf } from './incident.ts'
+
+/** The incidents with the same labels, by start. The labels are JSON, because an array of texts takes three times the memory. */
+export type IncidentSeries = Readonly<{ hash: string; labelsJson: string; entries: IndexEntry[] }>
+
+/** The fields that most incidents of a rule have in common, so that they share one object. */
+export type Traits = Readonly<{
+  source: IncidentRecord['source']
+  tenant: string
+  name: string
+  version: number
+  ruleKey: string
+  endReason: IncidentEnd['reason'] | null
+  detailRank: number
+  addedLabels: Labels
+  receivers: readonly string[]
+}>
+
+export type IndexEntry = {
+  readonly series: IncidentSeries
+  readonly startMs: number
+  firedMs: number | null
+  endMs: number | null
+  traits: Traits
+  checksum: number
+  /** Of its frame. The offset is valid unless the store has a newer frame that it has yet to write. */
+  offset: number
+  bytes: number
+}
+
+export const bucketCount = 256
+/** Added to the size of each incident, so that the limit of the size also bounds the index. */
+const entryBytes = 256
+const sharedTraitsMax = 10_000
+
+export const idOf = ({ series, startMs }: Pick<IndexEntry, 'series' | 'startMs'>): string => printIncidentId(series.hash, startMs)
+export const labelsOf = ({ labelsJson }: IncidentSeries): Labels => JSON.parse(labelsJson) as Labels
+export const sizeOf = ({ bytes }: IndexEntry): number => bytes + entryBytes
+
+const bucketOf = (hash: string): number => Number.parseInt(hash.slice(0, 2), 16)
+const nameKey = ({ tenant, name }: Pick<Traits, 'tenant' | 'name'>): string => JSON.stringify([tenant, name])
+const noEntries: ReadonlySet<IndexEntry> = new Set()
+
+export class IncidentIndex {
+  /** The sum of the checksums in each bucket. */
+  readonly sums = new Int32Array(bucketCount)
+  count = 0
+  /** The sum of `sizeOf`, of all incidents and of the active ones. */
+  size = 0
+  activeSize = 0
+  frameBytes = 0
+  /** The incidents that have not ended, by the key of their rule. */
+  readonly active = new Map<string, Set<IndexEntry>>()
+  readonly #activeSizes = new Map<string, number>()
+  readonly #buckets = Array.from({ length: bucketCount }, () => new Map<string, IncidentSeries>())
+  readonly #traits = new Map<string, Traits>()
+
+  entries(): IndexEntry[] {
+    return this.#buckets.flatMap((_, bucket) => this.inBucket(bucket))
+  }
+
+  *allSeries(): Generator<IncidentSeries> {
+    for (const bucket of this.#buckets) yield* bucket.values()
+  }
+
+  inBucket(bucket: number): IndexEntry[] {
+    return [...(this.#buckets[bucket]?.values() ?? [])].flatMap(({ entries }) => entries)
+  }
+
+  /** Ordered by start. */
+  withLabels(hash: string): readonly IndexEntry[] {
+    return this.#buckets[bucketOf(hash)]!.get(hash)?.entries ?? []
+  }
+
+  find(hash: string, startMs: number): IndexEntry | undefined {
+    const entries = this.withLabels(hash)
+    const entry = entries[positionOf(entries, startMs)]
+    return entry?.startMs === startMs ? entry : undefined
+  }
+
+  has(entry: IndexEntry): boolean {
+    return this.find(entry.series.hash, entry.startMs) === entry
+  }
+
+  activeOf(ruleKey: string): ReadonlySet<IndexEntry> {
+    return this.active.get(ruleKey) ?? noEntries
+  }
+
+  activeSizeOf(rule: Pick<Traits, 'tenant' | 'name'>): number {
+    return this.#activeSizes.get(nameKey(rule)) ?? 0
+  }
+
+  /** Adds an incident, or updates its entry. */
+  set(record: IncidentRecord, frame: Uint8Array, hash = hashOfTexts(record.labels)): IndexEntry {
+    const { startMs, firedMs } = record
+    const [endMs, traits, checksum, bytes] = [record.status.end?.atMs ?? null, this.#traitsOf(record), checksumOf(frame), frame.length]
+    let entry = this.find(hash, startMs)
+    if (entry === undefined) {
+      const bucket = this.#buckets[bucketOf(hash)]!
+      const series = bucket.get(hash) ?? { hash, labelsJson: JSON.stringify(record.labels), entries: [] }
+      entry = { series, startMs, firedMs, endMs, traits, checksum, offset: 0, bytes }
+      // An array that grows from empty gets room for 17 elements, and most series have one incident
+      if (series.entries.length === 0) bucket.set(hash, Object.assign(series, { entries: [entry] }))
+      else series.entries.splice(positionOf(series.entries, startMs), 0, entry)
+    } else {
+      this.#account(entry, -1)
+      Object.assign(entry, { firedMs, endMs, traits, checksum, bytes })
+    }
+    this.#account(entry, 1)
+    return entry
+  }
+
+  remove(entries: ReadonlySet<IndexEntry>): void {
+    for (const entry of entries) this.#account(entry, -1)
+    for (const series of new Set(entries.values().map((entry) => entry.series))) {
+      Object.assign(series, { entries: series.entries.filter((entry) => !entries.has(entry)) })
+      if (series.entries.length === 0) this.#buckets[bucketOf(series.hash)]!.delete(series.hash)
+    }
+  }
+
+  #account(entry: IndexEntry, sign: 1 | -1): void {
+    const { series, traits, checksum, bytes, endMs } = entry
+    this.sums[bucketOf(series.hash)]! += sign * checksum
+    this.count += sign
+    this.size += sign * sizeOf(entry)
+    this.frameBytes += sign * bytes
+    if (endMs !== null) return
+    this.activeSize += sign * sizeOf(entry)
+    const size = this.activeSizeOf(traits) + sign * sizeOf(entry)
+    if (size === 0) this.#activeSizes.delete(nameKey(traits))
+    else this.#activeSizes.set(nameKey(traits), size)
+    const active = this.active.get(traits.ruleKey) ?? new Set()
+    if (sign > 0) this.active.set(traits.ruleKey, active.add(entry))
+    else if (active.delete(entry) && active.size === 0) this.active.delete(traits.ruleKey)
+  }
+
+  #traitsOf(record: IncidentRecord): Traits {
+    const traits = traitsOf(record)
+    const key = JSON.stringify(Object.values(traits))
+    if (this.#traits.size >= sharedTraitsMax) this.#traits.clear()
+    return this.#traits.get(key) ?? (this.#traits.set(key, traits), traits)
+  }
+}
+
+export function traitsOf(record: IncidentRecord): Traits {
+  const { source, tenant, labels, status, details, addedLabels } = record
+  const { version, ruleKey, end } = status
+  const name = labelValue(labels, 'alertname')
+  return { source, tenant, name, version, ruleKey, endReason: end?.reason ?? null, detailRank: details.rank, addedLabels, receivers: receiversOf(record) } // prettier-ignore
+}
+
+/** Of the first entry that starts at this time or later. */
+function positionOf(entries: readonly IndexEntry[], startMs: number): number {
+  let [low, high] = [0, entries.length]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (entries[middle]!.startMs < startMs) low = middle + 1
+    else high = middle
+  }
+  return low
+}

@@ -1,0 +1,97 @@
+// What identifies an incident, and how two records of it are merged. Merging is commutative, associative and idempotent, so nodes that
+// have got the same facts have the same record, in whichever order and however often these came.
+import {
+  detailsRow,
+  eventRow,
+  type IncidentDetails,
+  type IncidentRecord,
+  type IncidentStatus,
+  type RecordedEvent,
+} from '../../protocols/bus/incident-records.ts'
+import { hexOf, sha256 } from '../base/digests.ts'
+import { compareLabels, compareText, labelsEqual, labelsKey, type Labels } from '../model/labels.ts'
+
+/** A longer timeline keeps the first and the last half of this number. */
+export const eventsMax = 100
+const annotationCharactersMax = 4_096
+const annotationsCharactersMax = 16_384
+
+/** 16 hexadecimal digits. The hash is cryptographic, so that no tenant can write into the incidents of another. */
+export const hashOfTexts = (texts: readonly string[]): string => hexOf(sha256(labelsKey(texts)).subarray(0, 8))
+
+export const printIncidentId = (labelsHash: string, startMs: number): string => `${labelsHash}-${startMs.toString(36)}`
+
+export function parseIncidentId(id: string): Readonly<{ labelsHash: string; startMs: number }> | null {
+  const [, labelsHash, start] = /^([0-9a-f]{16})-(-?[0-9a-z]{1,10})$/.exec(id) ?? []
+  return labelsHash === undefined ? null : { labelsHash, startMs: Number.parseInt(start!, 36) }
+}
+
+export const shortened = (text: string, charactersMax: number): string =>
+  text.length <= charactersMax ? text : `${text.slice(0, charactersMax).toWellFormed()}…`
+
+/** Shortens long annotations, and leaves out the last ones if there are too many. */
+export function keptAnnotations(annotations: Labels): Labels {
+  const kept: string[] = []
+  const count = annotations.length / 2
+  for (let i = 0, room = annotationsCharactersMax; i < count && room > 0; i++) {
+    const [name, text] = [annotations[2 * i]!, annotations[2 * i + 1]!]
+    // The later annotations keep room for a sentence each
+    const charactersMax = Math.min(annotationCharactersMax, Math.max(200, room - 200 * (count - 1 - i)))
+    kept.push(shortened(name, 200), shortened(text, charactersMax))
+    room -= kept.at(-2)!.length + kept.at(-1)!.length
+  }
+  return kept
+}
+
+/** If nodes end an incident at the same time, the reason that comes later here is the better informed one. */
+const endRanks = [undefined, 'unknown', 'expired', 'resolved', 'duplicate'] as const
+
+function compareStatuses(a: IncidentStatus, b: IncidentStatus): number {
+  return (
+    a.version - b.version ||
+    endRanks.indexOf(a.end?.reason) - endRanks.indexOf(b.end?.reason) ||
+    (b.end?.atMs ?? 0) - (a.end?.atMs ?? 0) ||
+    compareText(a.ruleKey, b.ruleKey)
+  )
+}
+
+const compareDetails = (a: IncidentDetails, b: IncidentDetails): number =>
+  a.rank - b.rank || compareText(JSON.stringify(detailsRow(a)), JSON.stringify(detailsRow(b)))
+
+const greater = <T>(a: T, b: T, compare: (a: T, b: T) => number): T => (compare(a, b) >= 0 ? a : b)
+
+function mergeEvents(all: readonly RecordedEvent[]): RecordedEvent[] {
+  const byText = new Map(all.map((event) => [JSON.stringify(eventRow(event)), event]))
+  return [...byText].sort(([aText, a], [bText, b]) => a.atMs - b.atMs || compareText(aText, bText)).map(([, event]) => event)
+}
+
+/** Both must have the same labels and start. The events of either may be in any order. */
+export function mergeIncidents(a: IncidentRecord, b: IncidentRecord): IncidentRecord {
+  const events = mergeEvents([...a.events, ...b.events])
+  const dropped = events.splice(eventsMax / 2, Math.max(0, events.length - eventsMax))
+  return {
+    labels: a.labels,
+    startMs: a.startMs,
+    source: greater(a.source, b.source, compareText),
+    tenant: greater(a.tenant, b.tenant, compareText),
+    firedMs: a.firedMs === null ? b.firedMs : Math.min(a.firedMs, b.firedMs ?? Infinity),
+    status: greater(a.status, b.status, compareStatuses),
+    details: greater(a.details, b.details, compareDetails),
+    addedLabels: greater(a.addedLabels, b.addedLabels, compareLabels),
+    events,
+    isShortened: a.isShortened || b.isShortened || dropped.length > 0,
+  }
+}
+
+export const isPage = (event: RecordedEvent): event is Extract<RecordedEvent, { kind: 'notified' }> =>
+  event.kind === 'notified' && event.status === 'firing' && event.outcome === 'sent'
+
+/** The receivers that were notified while it fired, sorted. */
+export const receiversOf = ({ events }: IncidentRecord): string[] =>
+  [...new Set(events.filter(isPage).map(({ receiver }) => receiver))].sort(compareText)
+
+/** Each node finds an inhibition or a time interval at its own flush. */
+export function hasSameCause(a: RecordedEvent, b: RecordedEvent): boolean {
+  if (a.kind === 'inhibited' && b.kind === 'inhibited') return labelsEqual(a.by, b.by)
+  return a.kind === 'muted' && b.kind === 'muted' && labelsEqual(a.intervals, b.intervals)
+}

@@ -1,0 +1,193 @@
+// Finds incidents for the API: in the index of the store, and in samples for the time before the record. Only those of one page are read
+// from the file.
+import type { IncidentRecord } from '../../protocols/bus/incident-records.ts'
+import type { Incident, IncidentList, IncidentState, IncidentSummary } from '../../protocols/http/incidents.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { takeSlices } from '../base/slices.ts'
+import type { Steps } from '../base/steps.ts'
+import type { TimeZone } from '../base/time-zone.ts'
+import { compareText, labelValue, mergeLabels, quote, type Labels } from '../model/labels.ts'
+import type { Matcher } from '../model/matcher.ts'
+import { compileMatchers } from '../model/matching.ts'
+import type { Scope } from '../model/scope.ts'
+import { parseFloorGroup } from './eviction.ts'
+import { incidentsFromSamples, type SampleSource } from './from-samples.ts'
+import { idOf, labelsOf, traitsOf, type IndexEntry } from './incident-index.ts'
+import { hashOfTexts, parseIncidentId } from './incident.ts'
+import type { IncidentStore } from './store.ts'
+import { summarize, type CountedIncident } from './summary.ts'
+import { listedIncident, stateOf, wholeIncident } from './view.ts'
+
+export type IncidentFilter = Readonly<{
+  startMs: number
+  endMs: number
+  /** One of them must match; without any, all incidents do. */
+  selectors: readonly (readonly Matcher[])[]
+  /** '' for any. */
+  receiver: string
+  states: readonly IncidentState[]
+}>
+
+export type ReaderDependencies = Readonly<{
+  store: IncidentStore
+  scope: Scope | null
+  /** Already restricted to the scope. */
+  samples: Pick<SampleSource, 'select' | 'gapMs'>
+  tenantLabel: string
+  /** Why the store may lack incidents of other nodes. */
+  warnings: readonly string[]
+}>
+
+type Sampled = CountedIncident & Readonly<{ record: IncidentRecord }>
+type Position = Readonly<{ startMs: number; series: Readonly<{ hash: string }> }>
+
+const latestFirst = (a: Position, b: Position): number => b.startMs - a.startMs || compareText(a.series.hash, b.series.hash)
+const namesShown = 5
+
+/** Serves one request. */
+export class IncidentReader {
+  /** What is missing from the results so far. */
+  readonly warnings: string[]
+  readonly #deps: ReaderDependencies
+  readonly #nowMs: number
+
+  constructor(deps: ReaderDependencies) {
+    const { problem, counts, options } = deps.store
+    this.#deps = deps
+    this.#nowMs = options.clock.nowMs()
+    this.warnings = [...deps.warnings]
+    if (problem !== null) this.warnings.push('the record of incidents cannot be written, so a restart loses the latest changes')
+    if (counts.dropped > 0) this.warnings.push('some incidents or events were not recorded, because too many were active or waiting')
+    if (counts.damaged > 0) this.warnings.push('the record of incidents was damaged, so some may be missing')
+  }
+
+  /** @param after the id of the last incident of the previous page, or ''. */
+  async list(filter: IncidentFilter, limit: number, after: string): Promise<IncidentList> {
+    const { store, scope } = this.#deps
+    const last = parseIncidentId(after)
+    if (last === null && after !== '') throw new PromhiveError('BAD_REQUEST', `invalid parameter "after": ${quote(after)} is not an id`)
+    const all = await this.#find(filter)
+    const position = last && { startMs: last.startMs, series: { hash: last.labelsHash } }
+    const rest = all.filter((one) => position === null || latestFirst(position, one) < 0)
+    // Sorting numbers is many times quicker than sorting all incidents
+    const oldestMs = Float64Array.from(rest, ({ startMs }) => startMs).sort().at(-limit) ?? -Infinity // prettier-ignore
+    const page = rest.filter(({ startMs }) => startMs >= oldestMs).sort(latestFirst).slice(0, limit) // prettier-ignore
+    const incidents = page.flatMap((one) => {
+      if ('record' in one) return [{ ...listedIncident(one.record, scope), source: 'samples' as const }]
+      const record = store.read(one)
+      return record === null ? [] : [listedIncident(record, scope)]
+    })
+    return { incidents, total: all.length, next: rest.length > limit ? idOf(page.at(-1)!) : null, recordedSinceMs: store.beganMs }
+  }
+
+  async summary(filter: IncidentFilter, zone: TimeZone): Promise<IncidentSummary> {
+    return this.#inSlices(summarize(await this.#find(filter), zone, this.#nowMs))
+  }
+
+  /** Throws NOT_FOUND, in the same way for an incident that does not exist and for one outside of the scope. */
+  async get(id: string): Promise<Incident> {
+    const parsed = parseIncidentId(id)
+    const incident =
+      parsed && (this.#recorded(parsed.labelsHash, parsed.startMs) ?? (await this.#sampled(parsed.labelsHash, parsed.startMs)))
+    if (incident === null) throw new PromhiveError('NOT_FOUND', `there is no incident ${quote(id)}, or it is no longer kept`)
+    return incident
+  }
+
+  #recorded(hash: string, startMs: number): Incident | null {
+    const { store, scope } = this.#deps
+    let entry = store.index.find(hash, startMs)
+    while (entry?.traits.endReason === 'duplicate') entry = entry.endMs! < entry.startMs ? store.index.find(hash, entry.endMs!) : undefined
+    const record = entry === undefined || store.hasExpired(entry) ? null : store.read(entry)
+    return record === null || scope?.includes(record.labels) === false ? null : wholeIncident(record, scope, this.#nowMs)
+  }
+
+  async #sampled(hash: string, startMs: number): Promise<Incident | null> {
+    const found = await incidentsFromSamples(this.#source(), { startMs, endMs: startMs }, [], (labels) => hashOfTexts(labels) === hash)
+    if (found.length === 0) return null
+    const recorded = this.#recordedInsteadOf(hash, found[0]!)
+    if (recorded !== undefined) return this.#recorded(hash, recorded.startMs)
+    return { ...wholeIncident(found[0]!, this.#deps.scope, this.#nowMs), source: 'samples' }
+  }
+
+  /** An alert that was active when the record began is in both. */
+  #recordedInsteadOf(hash: string, { startMs, status }: IncidentRecord): IndexEntry | undefined {
+    const entries = this.#deps.store.index.withLabels(hash)
+    return entries.find((entry) => entry.startMs <= status.end!.atMs && (entry.endMs ?? Infinity) > startMs)
+  }
+
+  #source(): SampleSource {
+    const { store, samples } = this.#deps
+    return { ...samples, oldestMs: this.#nowMs - store.options.retentionMs, newestMs: store.beganMs }
+  }
+
+  async #find(filter: IncidentFilter): Promise<(IndexEntry | Sampled)[]> {
+    const selectors = filter.selectors.map(compileMatchers)
+    const matches = (labels: Labels): boolean =>
+      selectors.length === 0 || selectors.some((all) => all.every((one) => one.matches(labelValue(labels, one.name))))
+    const sampled = filter.receiver === '' ? await this.#findSampled(filter, matches) : []
+    const recorded = await this.#inSlices(this.#findRecorded(filter, matches))
+    this.#warnOfEvictions(filter)
+    return [...recorded, ...sampled]
+  }
+
+  *#findRecorded(filter: IncidentFilter, matches: (labels: Labels) => boolean): Steps<IndexEntry[]> {
+    const { store, scope } = this.#deps
+    const { endMs, selectors, receiver, states } = filter
+    const startMs = Math.max(filter.startMs, this.#nowMs - store.options.retentionMs)
+    const needsLabels = scope !== null || selectors.length > 0
+    const found: IndexEntry[] = []
+    let count = 0
+    for (const series of store.index.allSeries()) {
+      if (++count % 512 === 0) yield
+      let labels: Labels | undefined
+      // The incidents of a series nearly always share their added labels
+      let tested: Readonly<{ added: Labels; isMatch: boolean }> | undefined
+      for (const entry of series.entries) {
+        const { addedLabels: added, receivers, endReason } = entry.traits
+        if (entry.startMs > endMs || (entry.endMs ?? Infinity) < startMs || endReason === 'duplicate') continue
+        if (!states.includes(stateOf(entry)) || (receiver !== '' && !receivers.includes(receiver))) continue
+        if (needsLabels && tested?.added !== added) {
+          labels ??= labelsOf(series)
+          tested = { added, isMatch: scope?.includes(labels) !== false && (matches(labels) || matches(mergeLabels(labels, added))) }
+        }
+        if (tested?.isMatch !== false) found.push(entry)
+      }
+    }
+    return found
+  }
+
+  /** The record is still useful if samples cannot be read. */
+  async #findSampled(filter: IncidentFilter, matches: (labels: Labels) => boolean): Promise<Sampled[]> {
+    let records: IncidentRecord[]
+    try {
+      records = await incidentsFromSamples(this.#source(), filter, filter.selectors.length === 1 ? filter.selectors[0]! : [], matches)
+    } catch (thrown) {
+      if (!(thrown instanceof PromhiveError) || thrown.code === 'QUERY_CANCELED') throw thrown
+      this.warnings.push(`incidents from before the record are missing, because their samples cannot be read: ${thrown.message}`)
+      return []
+    }
+    return records.flatMap((record) => {
+      const { labels, startMs, firedMs, status } = record
+      const series = { hash: hashOfTexts(labels), labelsJson: '', entries: [] }
+      const incident = { series, startMs, firedMs, endMs: status.end!.atMs, traits: traitsOf(record), record }
+      return filter.states.includes(stateOf(incident)) && this.#recordedInsteadOf(series.hash, record) === undefined ? [incident] : []
+    })
+  }
+
+  #warnOfEvictions({ startMs, states }: IncidentFilter): void {
+    const { store, scope, tenantLabel } = this.#deps
+    const names = new Set<string>()
+    for (const [group, endMs] of store.floors) {
+      const [tenant, name, hasFired] = parseFloorGroup(group)
+      if (endMs < startMs || (hasFired !== undefined && !states.includes(hasFired ? 'resolved' : 'cleared'))) continue
+      if (scope === null || (tenant !== '' && scope.includes([tenantLabel, tenant]))) names.add(name ?? 'many rules')
+    }
+    if (names.size === 0) return
+    const shown = [...names].slice(0, namesShown).join(', ') + (names.size > namesShown ? ' and others' : '')
+    this.warnings.push(`the oldest incidents of ${shown} were removed, because the record has reached its size (--incidents.max-size)`)
+  }
+
+  async #inSlices<T>(steps: Steps<T>): Promise<T> {
+    return (await takeSlices(steps, this.#deps.store.options.clock))!.value
+  }
+}

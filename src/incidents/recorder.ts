@@ -1,0 +1,150 @@
+// The one way by which facts enter the record. Its methods only queue work, so recording can neither delay nor break paging. The work
+// runs in order and in slices, once the store has been loaded.
+//
+// Once a minute, a review ends the incidents whose end nobody will report: their rule is no longer evaluated, or the Alertmanager has
+// lost their alert. If that was wrong, the next report of the alert reopens the incident.
+import type { Alert } from '../alerting/alerts/alert.ts'
+import type { NotificationRecorder, NotificationResult } from '../alerting/notifying/dependencies.ts'
+import type { GroupSnapshot } from '../alerting/notifying/group-snapshot.ts'
+import type { AlertGroup } from '../alerting/routing/alert-group.ts'
+import type { Silences } from '../alerting/shared-state.ts'
+import { messageOf } from '../base/errors.ts'
+import { takeSlices } from '../base/slices.ts'
+import type { Steps } from '../base/steps.ts'
+import type { EvaluatedRule, RuleRecorder } from '../rules/environment.ts'
+import { AlertmanagerFacts, type AlertmanagerFactsDependencies } from './alertmanager-facts.ts'
+import { setEnd } from './facts.ts'
+import type { IndexEntry } from './incident-index.ts'
+import { recordRule, ruleKeyOf } from './rule-facts.ts'
+
+export type RecordedAlertmanager = Readonly<{ alerts: () => Iterable<Alert>; silences: Pick<Silences, 'matching' | 'onChange'> }>
+
+/** The last slot of each rule that has a record, and whether that is so long ago that its alerts have expired. */
+export type RuleSlots = () => Iterable<Readonly<{ record: EvaluatedRule['record']; slotMs: number; isOutdated: () => boolean }>>
+
+/** Limits the alerts that queued work refers to. */
+const queuedAlertsMax = 500_000
+
+export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
+  readonly #deps: AlertmanagerFactsDependencies
+  readonly #facts: AlertmanagerFacts
+  #alertmanager: RecordedAlertmanager | null = null
+  #queue: Steps<unknown>[] = []
+  #queuedAlerts = 0
+  #running: Promise<void> | null = null
+  /** The active incidents that had neither a rule nor an alert at the last review. */
+  #orphans: ReadonlySet<IndexEntry> = new Set()
+  #isClosed = false
+
+  constructor(deps: AlertmanagerFactsDependencies) {
+    this.#deps = deps
+    this.#facts = new AlertmanagerFacts(deps)
+  }
+
+  /** Follows the silences of the embedded Alertmanager. */
+  watch(alertmanager: RecordedAlertmanager): void {
+    this.#alertmanager = alertmanager
+    alertmanager.silences.onChange((silence) => this.#enqueue(this.#facts.silenceChanged(silence, alertmanager.alerts), 1))
+  }
+
+  evaluated(rule: EvaluatedRule): void {
+    const { store, tenantLabel } = this.#deps
+    // Most rules have no alerts. Queued work may still begin an incident, which this evaluation must end
+    const isIdle = rule.alerts.length === 0 && this.#running === null && store.isLoaded
+    if (isIdle && (store.index.active.size === 0 || !store.index.active.has(ruleKeyOf(rule.record)))) return
+    this.#enqueue(recordRule(store, rule, tenantLabel()), rule.alerts.length + 1)
+  }
+
+  /** Takes new versions of the Alertmanager's alerts. */
+  received(alerts: readonly Alert[]): void {
+    if (this.#alertmanager !== null) this.#enqueue(this.#facts.received(alerts, this.#alertmanager.silences), alerts.length)
+  }
+
+  notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): void {
+    this.#enqueue(this.#facts.notified(alerts, snapshotMs, result), alerts.length)
+  }
+
+  suppressed(group: AlertGroup, snapshot: GroupSnapshot): void {
+    if (snapshot.inhibited.length + snapshot.muted.length > 0)
+      this.#enqueue(this.#facts.suppressed(snapshot, [...group.alerts()]), group.size)
+  }
+
+  /** @param ruleSlots null while it is unknown which rules other nodes evaluate. */
+  review(ruleSlots: RuleSlots | null): void {
+    this.#enqueue(this.#review(ruleSlots), 1)
+  }
+
+  *#review(ruleSlots: RuleSlots | null): Steps {
+    const { store, isCurrent } = this.#deps
+    const alertmanager = this.#alertmanager
+    const confirmed = alertmanager && (yield* this.#facts.received([...alertmanager.alerts()], alertmanager.silences))
+    const orphans = new Map<IndexEntry, number>()
+    const nowMs = store.options.clock.nowMs()
+    if (confirmed !== null) for (const entry of store.index.activeOf('').difference(confirmed)) orphans.set(entry, nowMs)
+    const ruleKeys = new Set(store.index.active.keys()).difference(new Set(['']))
+    if (ruleSlots !== null && ruleKeys.size > 0) {
+      for (const { record, slotMs, isOutdated } of ruleSlots()) {
+        const key = ruleKeyOf(record)
+        if (ruleKeys.delete(key) && isOutdated()) for (const entry of store.index.activeOf(key)) orphans.set(entry, slotMs)
+        yield
+      }
+      for (const key of ruleKeys) for (const entry of store.index.activeOf(key)) orphans.set(entry, nowMs)
+    }
+    // An incident may arrive from another node a moment before its alert or the record of its rule
+    const before = this.#orphans
+    this.#orphans = new Set(isCurrent() ? orphans.keys() : [])
+    for (const entry of this.#orphans.intersection(before)) {
+      if (entry.endMs === null) setEnd(store, entry, { reason: 'unknown', atMs: orphans.get(entry)! })
+      yield
+    }
+  }
+
+  #enqueue(steps: Steps<unknown>, alerts: number): void {
+    if (this.#isClosed) return
+    if (this.#queuedAlerts > queuedAlertsMax) return void (this.#deps.store.counts.dropped += alerts)
+    this.#queue.push(steps)
+    this.#queuedAlerts += alerts
+    this.resume()
+  }
+
+  /** To be called when the store has been loaded. */
+  resume(): void {
+    if (this.#deps.store.isLoaded && this.#queue.length > 0) this.#running ??= this.#run()
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#deps.store.options
+    // The caller sends its alerts first
+    await clock.sleep(0)
+    while (this.#queue.length > 0) {
+      const batch = this.#queue
+      this.#queue = []
+      this.#queuedAlerts = 0
+      await takeSlices(this.#inOrder(batch), clock)
+    }
+    this.#running = null
+  }
+
+  *#inOrder(batch: readonly Steps<unknown>[]): Steps {
+    const { counts, options } = this.#deps.store
+    for (const steps of batch) {
+      try {
+        yield* steps
+      } catch (thrown) {
+        counts.dropped++
+        options.logger.error({ err: messageOf(thrown) }, 'Cannot record an incident')
+      }
+      yield
+    }
+  }
+
+  /** Resolves when the queued facts are in the store. */
+  async whenRecorded(): Promise<void> {
+    await this.#running
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    return this.whenRecorded()
+  }
+}

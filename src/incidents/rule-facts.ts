@@ -1,0 +1,77 @@
+// Records the alerts of a rule. After each evaluation they are compared with the rule's incidents, so whatever a crash, a partition or a
+// restore has left behind is corrected by the next one.
+import { detailRanks, type IncidentEnd } from '../../protocols/bus/incident-records.ts'
+import type { Alert } from '../../protocols/bus/rule-records.ts'
+import type { Steps } from '../base/steps.ts'
+import { labelValue } from '../model/labels.ts'
+import { formatSampleValue } from '../model/number-text.ts'
+import type { EvaluatedRule } from '../rules/environment.ts'
+import { hashOfLabels, markDuplicate, nextStatus, setEnd, withoutEvents } from './facts.ts'
+import type { IndexEntry } from './incident-index.ts'
+import { hashOfTexts, keptAnnotations, shortened } from './incident.ts'
+import type { IncidentStore } from './store.ts'
+
+const exprCharactersMax = 16_384
+
+/** Stays the same when a rule is edited or moved, like its record. */
+export const ruleKeyOf = ({ id, identity }: EvaluatedRule['record']): string => hashOfTexts([String(id), identity])
+
+export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLabel: string): Steps {
+  const ruleKey = ruleKeyOf(rule.record)
+  const current = new Set<IndexEntry | undefined>()
+  const successors = new Map<string, number>()
+  for (const latest of rule.alerts) {
+    for (const alert of latest.replaced === undefined ? [latest] : [latest.replaced, latest]) {
+      const entry = recordAlert(store, alert, { rule, ruleKey, tenantLabel })
+      current.add(entry)
+      if (entry === undefined) continue
+      successors.set(entry.series.hash, entry.startMs)
+      for (const other of duplicatesOf(entry, alert, ruleKey)) markDuplicate(store, other, entry)
+    }
+    yield
+  }
+  // A pending alert ends without a trace. A firing one does so only if the rule has lost it
+  for (const entry of store.index.activeOf(ruleKey).difference(current)) {
+    // Another node may have evaluated a later slot
+    if (entry.endMs !== null || (entry.startMs > rule.slotMs && entry.startMs <= store.options.clock.nowMs())) continue
+    const atMs = Math.min(rule.slotMs, successors.get(entry.series.hash) ?? Infinity)
+    setEnd(store, entry, { reason: entry.firedMs === null ? 'resolved' : 'unknown', atMs })
+    yield
+  }
+}
+
+/** The incidents that began while this alert was active: another node has evaluated the rule without its record. */
+function duplicatesOf(entry: IndexEntry, { seenAtMs }: Alert, ruleKey: string): IndexEntry[] {
+  const { entries } = entry.series
+  return entries
+    .slice(entries.lastIndexOf(entry) + 1)
+    .filter(({ startMs, traits }) => startMs <= seenAtMs && traits.ruleKey === ruleKey && traits.endReason !== 'duplicate')
+}
+
+type Context = Readonly<{ rule: EvaluatedRule; ruleKey: string; tenantLabel: string }>
+
+function recordAlert(store: IncidentStore, alert: Alert, { rule, ruleKey, tenantLabel }: Context): IndexEntry | undefined {
+  const { labels, firedAtMs: firedMs, resolvedAtMs } = alert
+  const startMs = alert.beganAtMs
+  const entry = store.index.find(hashOfLabels(labels), startMs)
+  const end: IncidentEnd | null = resolvedAtMs === null ? null : { reason: 'resolved', atMs: resolvedAtMs }
+  const rank = firedMs === null ? detailRanks.ofPendingAlert : detailRanks.ofFiringAlert
+  const isOutdated = entry === undefined || hasOutdatedStatus(entry, alert)
+  if (!isOutdated && entry.traits.detailRank >= rank) return entry
+  const { expr, forMs, group, file } = rule
+  const ofRule = { expr: shortened(expr, exprCharactersMax), forMs, group, file, value: formatSampleValue(alert.value) }
+  const known = entry && store.read(entry)
+  const status = known && !isOutdated ? known.status : nextStatus(entry, end, ruleKey)
+  // The annotations and the value change with each evaluation, and the first ones of each rank are kept
+  const hasDetails = known && known.details.rank >= rank
+  const details = hasDetails ? known.details : { rank, annotations: keptAnnotations(alert.annotations), generatorUrl: '', rule: ofRule }
+  const tenant = labelValue(labels, tenantLabel)
+  return store.put({ labels, startMs, source: 'rule', tenant, firedMs, status, details, ...withoutEvents }, 'own')
+}
+
+function hasOutdatedStatus({ endMs, traits }: IndexEntry, { resolvedAtMs, seenAtMs }: Alert): boolean {
+  if (endMs === null) return resolvedAtMs !== null || traits.ruleKey === ''
+  if (traits.endReason === 'duplicate') return false
+  // An alert that its rule has seen since has not ended then, whatever the Alertmanager or another node has concluded
+  return traits.endReason === 'unknown' || (seenAtMs > endMs && resolvedAtMs !== endMs)
+}

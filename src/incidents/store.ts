@@ -1,0 +1,310 @@
+// Keeps the incidents of a node within their time and size. Each change is merged with the known record, and the result is appended to the
+// file as a whole. Only the index stays in memory.
+//
+//   put ─▶ read, merge ─▶ index ─▶ unwritten ─▶ file          too large ─▶ floors (eviction.ts) ─▶ index; the file follows when rewritten
+//
+// Nothing waits for the disk. While it fails, changes stay in memory up to a limit, and writing is retried.
+import {
+  checksumOf,
+  decodeFrame,
+  encodeFrame,
+  frameBytesMax,
+  isIntact,
+  type IncidentBounds,
+  type IncidentRecord,
+} from '../../protocols/bus/incident-records.ts'
+import { messageOf } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { takeSlices } from '../base/slices.ts'
+import type { Clock, Timer } from '../ports/clock.ts'
+import type { Disk } from '../ports/disk.ts'
+import { floorsToFree, isBelowFloor, type Evictable } from './eviction.ts'
+import { IncidentFile } from './incident-file.ts'
+import { IncidentIndex, traitsOf, type IndexEntry } from './incident-index.ts'
+import { hashOfTexts, mergeIncidents } from './incident.ts'
+
+export type IncidentStoreOptions = Readonly<{
+  clock: Clock
+  disk: Disk
+  logger: Logger
+  path: string
+  retentionMs: number
+  sizeMax: number
+}>
+
+const retryMs = 5_000
+const unwrittenBytesMax = 8 << 20
+/** Eviction visits all incidents, so it frees this part of the limit at once. */
+const evictedShare = 0.05
+/** The file is rewritten when outdated frames take half as much space as the others, and at least this much. */
+const outdatedBytesMin = 1 << 20
+const rewritePauseMs = 1_000
+const rewriteRetryMs = 600_000
+
+export class IncidentStore {
+  readonly index = new IncidentIndex()
+  readonly floors = new Map<string, number>()
+  /** The earliest start of a process that has recorded incidents here or on another node. */
+  beganMs: number
+  /** Until then, nothing but `load` and `close` may be called. */
+  isLoaded = false
+  /** Why the file cannot be read or written; null if it can. */
+  problem: string | null = null
+  readonly counts = { evicted: 0, dropped: 0, damaged: 0 }
+  /** Gets the frames of the changes that this node makes. */
+  onChange: (frame: Uint8Array) => void = () => {}
+  readonly options: IncidentStoreOptions
+  readonly #file: IncidentFile
+  readonly #unwritten = new Map<IndexEntry, Uint8Array>()
+  #unwrittenBytes = 0
+  #areBoundsWritten = false
+  #hasDamage = false
+  /** On the monotonic clock. */
+  #rewriteAfterMs = -Infinity
+  #working: Promise<void> | null = null
+  #retry: Timer | null = null
+  #isClosed = false
+
+  constructor(options: IncidentStoreOptions) {
+    this.options = options
+    this.beganMs = options.clock.nowMs()
+    this.#file = new IncidentFile(options.disk, options.path)
+  }
+
+  /** Reads the file in slices, and tries again while that fails. Resolves when it has succeeded, or the store was closed. */
+  async load(): Promise<void> {
+    const { clock, logger, path } = this.options
+    while (!this.#isClosed && !this.isLoaded) {
+      try {
+        const steps = this.#file.load((frame, offset) => this.#take(frame, offset))
+        const damaged = await takeSlices(steps, clock, () => !this.#isClosed)
+        if (damaged === null) return
+        if (damaged.value > 0) this.#noteDamage()
+        this.isLoaded = true
+        this.problem = null
+      } catch (thrown) {
+        if (this.problem === null) logger.error({ file: path, err: messageOf(thrown) }, 'Cannot read the record of incidents. Retrying')
+        this.problem = messageOf(thrown)
+        await clock.sleep(retryMs)
+      }
+    }
+    this.#remove((entry) => isBelowFloor(entry, this.floors))
+    this.#changed()
+  }
+
+  /** A restored file has those of several nodes one after the other, so a later frame may lack facts of an earlier one. */
+  #take(frame: Uint8Array, offset: number): void {
+    const message = decodeFrame(frame)
+    if (message.kind === 'bounds') this.#raise(message)
+    if (message.kind !== 'incident') return
+    const hash = hashOfTexts(message.record.labels)
+    const known = this.index.find(hash, message.record.startMs)
+    if (known?.checksum === checksumOf(frame)) return
+    const before = known && this.read(known)
+    const record = before ? mergeIncidents(before, message.record) : message.record
+    const merged = before ? encodeFrame({ kind: 'incident', record }) : frame
+    if (before && known.checksum === checksumOf(merged)) return
+    const entry = this.index.set(record, merged, hash)
+    entry.offset = offset
+    this.#setUnwritten(entry, checksumOf(merged) === checksumOf(frame) ? null : merged)
+  }
+
+  /** Null if the incident has been removed, or is damaged. A damaged one is removed, so that another node can replace it. */
+  frameOf(entry: IndexEntry): Uint8Array | null {
+    if (!this.index.has(entry)) return null
+    const frame = this.#unwritten.get(entry) ?? this.#file.read(entry.offset, entry.bytes)
+    if (isIntact(frame) && checksumOf(frame) === entry.checksum) return frame
+    this.index.remove(new Set([entry]))
+    this.#noteDamage()
+    return null
+  }
+
+  read(entry: IndexEntry): IncidentRecord | null {
+    const frame = this.frameOf(entry)
+    const message = frame && decodeFrame(frame)
+    return message?.kind === 'incident' ? message.record : null
+  }
+
+  /** Merges facts into their incident. Returns its entry, or undefined if it is not kept. */
+  put(facts: IncidentRecord, origin: 'own' | 'peer'): IndexEntry | undefined {
+    const hash = hashOfTexts(facts.labels)
+    const known = this.index.find(hash, facts.startMs)
+    const before = known && this.read(known)
+    const record = mergeIncidents(before ?? facts, facts)
+    const frame = encodeFrame({ kind: 'incident', record })
+    if (before && checksumOf(frame) === known.checksum) return known
+    const incident = { traits: traitsOf(record), firedMs: record.firedMs, endMs: record.status.end?.atMs ?? null }
+    if (!before && (this.hasExpired(incident) || isBelowFloor(incident, this.floors))) return undefined
+    const isBacklogFull = this.problem !== null && this.#unwrittenBytes > unwrittenBytesMax
+    if (isBacklogFull || frame.length > frameBytesMax || (!before && origin === 'own' && !this.#hasRoomFor(incident))) {
+      this.counts.dropped++
+      return before ? known : undefined
+    }
+    const entry = this.index.set(record, frame, hash)
+    this.#setUnwritten(entry, frame)
+    if (origin === 'own') this.onChange(frame)
+    if (isBelowFloor(entry, this.floors)) this.#remove((one) => one === entry, [entry])
+    this.#changed()
+    return entry
+  }
+
+  /** Active incidents cannot be evicted, so they get half of the size, and those of one rule a quarter. */
+  #hasRoomFor({ traits, endMs }: Evictable): boolean {
+    const { sizeMax } = this.options
+    return endMs !== null || (this.index.activeSize < sizeMax / 2 && this.index.activeSizeOf(traits) < sizeMax / 4)
+  }
+
+  hasExpired({ endMs }: Pick<IndexEntry, 'endMs'>): boolean {
+    return endMs !== null && endMs < this.options.clock.nowMs() - this.options.retentionMs
+  }
+
+  removeExpired(): void {
+    this.#remove((entry) => this.hasExpired(entry))
+    for (const [group, endMs] of this.floors) if (this.hasExpired({ endMs })) this.floors.delete(group)
+    this.#changed()
+  }
+
+  boundsFrame(): Uint8Array {
+    return encodeFrame({ kind: 'bounds', beganMs: this.beganMs, floors: [...this.floors] })
+  }
+
+  mergeBounds(bounds: IncidentBounds): void {
+    if (!this.#raise(bounds)) return
+    this.#areBoundsWritten = false
+    const before = this.index.count
+    this.#remove((entry) => isBelowFloor(entry, this.floors))
+    this.counts.evicted += before - this.index.count
+    this.#write()
+  }
+
+  /** Returns whether anything has changed. */
+  #raise({ beganMs, floors }: IncidentBounds): boolean {
+    const higher = floors.filter(([group, endMs]) => endMs > (this.floors.get(group) ?? -Infinity) && !this.hasExpired({ endMs }))
+    const hasChanged = higher.length > 0 || beganMs < this.beganMs
+    for (const [group, endMs] of higher) this.floors.set(group, endMs)
+    this.beganMs = Math.min(this.beganMs, beganMs)
+    return hasChanged
+  }
+
+  #changed(): void {
+    const { sizeMax } = this.options
+    if (this.index.size > sizeMax && this.index.activeSize < sizeMax * (1 - 2 * evictedShare)) {
+      const floors = floorsToFree(this.index.entries(), this.index.size - sizeMax * (1 - evictedShare))
+      this.mergeBounds({ beganMs: this.beganMs, floors: [...floors] })
+      this.onChange(this.boundsFrame())
+    }
+    this.#write()
+  }
+
+  #remove(isGone: (entry: IndexEntry) => boolean, among = this.index.entries()): void {
+    const gone = new Set(among.filter(isGone))
+    this.index.remove(gone)
+    for (const entry of gone) this.#setUnwritten(entry, null)
+  }
+
+  #setUnwritten(entry: IndexEntry, frame: Uint8Array | null): void {
+    this.#unwrittenBytes += (frame?.length ?? 0) - (this.#unwritten.get(entry)?.length ?? 0)
+    if (frame === null) this.#unwritten.delete(entry)
+    else this.#unwritten.set(entry, frame)
+  }
+
+  #noteDamage(): void {
+    const message = 'The record of incidents is damaged: the affected incidents are lost, unless another node has them'
+    if (!this.#hasDamage) this.options.logger.warn({ file: this.options.path }, message)
+    this.#hasDamage = true
+    this.counts.damaged++
+  }
+
+  /** Resolves when all changes are durable, or the disk has failed. */
+  async whenWritten(): Promise<void> {
+    await this.#working
+  }
+
+  async close(): Promise<void> {
+    this.#retry?.cancel()
+    this.#retry = null
+    this.#write()
+    this.#isClosed = true
+    await this.#working
+    this.#file.close()
+  }
+
+  #write(): void {
+    if (this.isLoaded && !this.#isClosed && this.#retry === null) this.#working ??= this.#work()
+  }
+
+  async #work(): Promise<void> {
+    const { clock, logger, path } = this.options
+    // Changes of the same turn of the event loop share one write
+    await Promise.resolve()
+    try {
+      for (;;) {
+        if (this.#unwritten.size > 0 || (!this.#areBoundsWritten && this.#file.bytes > 0)) await this.#append()
+        else if (!this.#needsRewrite()) break
+        if (this.#needsRewrite()) await this.#rewrite()
+      }
+      if (this.problem !== null) logger.info({ file: path }, 'The record of incidents can be written again')
+      this.problem = null
+    } catch (thrown) {
+      const message = 'Cannot write the record of incidents: changes are kept in memory only, and a restart loses them. Retrying'
+      if (this.problem === null) logger.error({ file: path, err: messageOf(thrown) }, message)
+      this.problem = messageOf(thrown)
+      if (!this.#isClosed) this.#retry = clock.after(retryMs, () => ((this.#retry = null), this.#write()))
+    }
+    this.#working = null
+  }
+
+  async #append(): Promise<void> {
+    const batch = [...this.#unwritten]
+    const bounds = this.#areBoundsWritten ? [] : [this.boundsFrame()]
+    this.#areBoundsWritten = true
+    let offset: number
+    try {
+      offset = await this.#file.append([...batch.map(([, frame]) => frame), ...bounds])
+    } catch (thrown) {
+      this.#areBoundsWritten = false
+      throw thrown
+    }
+    for (const [entry, frame] of batch) {
+      entry.offset = offset
+      offset += frame.length
+      if (this.#unwritten.get(entry) === frame) this.#setUnwritten(entry, null)
+    }
+  }
+
+  #needsRewrite(): boolean {
+    if (this.#isClosed || this.options.clock.monotonicMs() < this.#rewriteAfterMs) return false
+    const { frameBytes } = this.index
+    return this.#hasDamage || this.#file.bytes - frameBytes > Math.max(frameBytes / 2, outdatedBytesMin)
+  }
+
+  /** Never rejects: without room for a second file, appending may still work. */
+  async #rewrite(): Promise<void> {
+    const { clock, logger, path } = this.options
+    const entries = this.index.entries()
+    const offsets = new Float64Array(entries.length)
+    try {
+      await this.#file.replace(this.#currentFrames(entries, offsets), () => entries.forEach((entry, i) => (entry.offset = offsets[i]!)))
+      this.#hasDamage = false
+      this.#rewriteAfterMs = clock.monotonicMs() + rewritePauseMs
+    } catch (thrown) {
+      if (this.#isClosed) return
+      logger.warn({ file: path, err: messageOf(thrown) }, 'Cannot remove outdated incidents from their file')
+      this.#rewriteAfterMs = clock.monotonicMs() + rewriteRetryMs
+    }
+  }
+
+  /** An incident that changes meanwhile stays in `#unwritten`, and is appended to the new file. */
+  *#currentFrames(entries: readonly IndexEntry[], offsets: Float64Array): Generator<Uint8Array> {
+    let offset = 0
+    for (const [i, entry] of entries.entries()) {
+      if (this.#isClosed) throw new Error('the server is stopping')
+      const frame = this.frameOf(entry)
+      if (frame === null) continue
+      offsets[i] = offset
+      offset += frame.length
+      yield frame
+    }
+    yield this.boundsFrame()
+  }
+}

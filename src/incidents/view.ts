@@ -1,0 +1,91 @@
+// Turns a record into what the API shows, without what the scope of the request may not see.
+import type { IncidentRecord, RecordedEvent } from '../../protocols/bus/incident-records.ts'
+import type { Incident, IncidentEvent, IncidentState, ListedIncident } from '../../protocols/http/incidents.ts'
+import { labelsToObject } from '../model/labels.ts'
+import type { Scope } from '../model/scope.ts'
+import { hashOfTexts, hasSameCause, isPage, printIncidentId, receiversOf } from './incident.ts'
+
+type SilenceEvent = Extract<RecordedEvent, { silenceId: string }>
+
+export function stateOf({ firedMs, endMs }: Readonly<{ firedMs: number | null; endMs: number | null }>): IncidentState {
+  if (endMs === null) return firedMs === null ? 'pending' : 'firing'
+  return firedMs === null ? 'cleared' : 'resolved'
+}
+
+export function listedIncident(record: IncidentRecord, scope: Scope | null): ListedIncident {
+  const { labels, source, firedMs, status, details, events } = record
+  const startMs = Math.min(record.startMs, firedMs ?? Infinity)
+  // The clock may have been set back
+  const endMs = status.end && Math.max(status.end.atMs, firedMs ?? startMs)
+  const acknowledged = events.findLast((event): event is SilenceEvent => event.kind === 'acknowledged')
+  return {
+    id: printIncidentId(hashOfTexts(labels), record.startMs),
+    source,
+    state: stateOf({ firedMs, endMs }),
+    labels: labelsToObject(labels),
+    addedLabels: labelsToObject(record.addedLabels),
+    annotations: labelsToObject(details.annotations),
+    startMs,
+    firedMs,
+    endMs,
+    endReason: status.end && (status.end.reason === 'duplicate' ? 'unknown' : status.end.reason),
+    receivers: receiversOf(record),
+    notifications: events.filter(isPage).length,
+    acknowledgedBy: acknowledged === undefined ? null : textsOf(acknowledged, scope).name,
+    wasSilenced: events.some(({ kind }) => kind === 'silenced'),
+  }
+}
+
+export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs: number): Incident {
+  const listed = listedIncident(record, scope)
+  const { startMs, firedMs, endMs, endReason } = listed
+  const { rule, generatorUrl } = record.details
+  const timeline: IncidentEvent[] = [
+    ...(firedMs === null || firedMs > startMs ? [{ kind: 'pending', atMs: startMs } as const] : []),
+    ...(firedMs === null ? [] : [{ kind: 'fired', atMs: firedMs } as const]),
+    ...(endMs === null ? [] : [{ kind: 'ended', atMs: endMs, reason: endReason! } as const]),
+    ...silenceEvents(record.events, scope, endMs ?? nowMs),
+    ...record.events.flatMap((event, i) => (record.events.slice(0, i).some((one) => hasSameCause(one, event)) ? [] : shown(event, scope))),
+  ]
+  return {
+    ...listed,
+    rule: rule && { expr: rule.expr, forMs: rule.forMs, group: rule.group, file: rule.file },
+    value: rule?.value ?? null,
+    generatorUrl,
+    timeline: timeline.sort((a, b) => a.atMs - b.atMs),
+    isTimelineShortened: record.isShortened,
+  }
+}
+
+function shown(event: RecordedEvent, scope: Scope | null): IncidentEvent[] {
+  const { kind, atMs } = event
+  if (kind === 'muted') return [{ kind, atMs, intervals: event.intervals }]
+  if (kind === 'inhibited') return [{ kind, atMs, by: scope?.includes(event.by) === false ? {} : labelsToObject(event.by) }]
+  if (kind !== 'notified') return []
+  const { receiver, integration, status, outcome, reason, alerts } = event
+  const error = scope === null || alerts === 1 ? event.error : ''
+  const detail = outcome === 'failed' ? error : error === '' ? reason : `${reason}, as plain text after: ${error}`
+  return [{ kind, atMs, receiver, integration, status, outcome, detail }]
+}
+
+/** The record has each version of a silence. Its last one says until when it lasted. */
+function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, untilNowMs: number): IncidentEvent[] {
+  const bySilence = Map.groupBy(
+    events.filter((event) => 'silenceId' in event),
+    ({ silenceId }) => silenceId,
+  )
+  return [...bySilence].flatMap(([silenceId, versions]): IncidentEvent[] => {
+    const last = versions.reduce((a, b) => (b.updatedMs > a.updatedMs ? b : a))
+    const [{ atMs }, { untilMs }, { name, note }] = [versions[0]!, last, textsOf(last, scope)]
+    const begin: IncidentEvent =
+      last.kind === 'silenced'
+        ? { kind: 'silenced', atMs, silenceId, createdBy: name, comment: note, untilMs }
+        : { kind: 'acknowledged', atMs, silenceId, name, note, untilMs }
+    return untilMs < untilNowMs ? [begin, { kind: 'unsilenced', atMs: untilMs, silenceId }] : [begin]
+  })
+}
+
+/** As in the API of silences, a tenant sees only those that name it. */
+function textsOf({ name, note, named }: SilenceEvent, scope: Scope | null): Readonly<{ name: string; note: string }> {
+  return (scope?.matchers ?? []).every((matcher) => named.includes(matcher.name)) ? { name, note } : { name: '', note: '' }
+}

@@ -1,0 +1,156 @@
+// Gives every node of a hive the same incidents. Changes are pushed like the states of the embedded Alertmanager. But where those are
+// exchanged as a whole, nodes send only a digest of two or three KiB, and then pull the incidents of the buckets that differ.
+//
+//   digest ─▶ for each bucket with another sum: pull with the known checksums ─▶ up to 1 MiB of other incidents ─▶ merge ─▶ again
+import { HivePeer, type GossipHive } from '../../../cluster/gossip/hive-peer.ts'
+import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import {
+  checksumOf,
+  decodeFrame,
+  encodeFrame,
+  framesIn,
+  type IncidentDigest,
+  type IncidentPull,
+} from '../../../protocols/bus/incident-records.ts'
+import { recordFormats } from '../../../protocols/bus/older-members.ts'
+import type { GossipRequest, GossipResponse } from '../../../protocols/bus/peer-message.ts'
+import type { GossipedState } from '../../alerting/state-options.ts'
+import { messageOf } from '../../base/errors.ts'
+import { takeSlices } from '../../base/slices.ts'
+import type { Steps } from '../../base/steps.ts'
+import type { IncidentStore } from '../../incidents/store.ts'
+import type { NodeId } from '../../model/ids.ts'
+
+const pullKey = 'pull'
+const pullBytesMax = 1 << 20
+const pullTimeoutMs = 10_000
+/** A node that falls further behind drops pushed changes, and pulls them after the next digest. */
+const receivedBytesMax = 16 << 20
+const absent: GossipResponse = { name: '', parts: [] }
+
+export class IncidentExchange implements GossipedState {
+  readonly key = 'inc'
+  broadcast: (data: Uint8Array) => void = () => {}
+  readonly peer: HivePeer
+  readonly #store: IncidentStore
+  readonly #hive: GossipHive
+  /** The latest digest of each node that has yet to be compared. */
+  readonly #digests = new Map<NodeId, IncidentDigest>()
+  readonly #received: Uint8Array[] = []
+  #receivedBytes = 0
+  #pulling: Promise<void> | null = null
+  #merging: Promise<void> | null = null
+  #isClosed = false
+
+  /** @param store must have been loaded. Until then, other nodes take this one for down. */
+  constructor(store: IncidentStore, hive: GossipHive) {
+    this.#store = store
+    this.#hive = hive
+    const request: GossipHive['request'] = async (node, ...rest) =>
+      (nodeOf(hive.membership.table, node)?.reads ?? 1) < recordFormats.incidents ? absent : hive.request(node, ...rest)
+    const serve: GossipHive['serve'] = (respond) => hive.serve((received) => this.#withPulled(received, respond(received)))
+    this.peer = new HivePeer(this.key, { membership: hive.membership, request, serve }, [this], store.options.clock)
+    store.onChange = (frame) => this.broadcast(frame)
+  }
+
+  /** Whether the store has the incidents of all nodes that respond. */
+  get isCurrent(): boolean {
+    return this.peer.isMember && !this.isCatchingUp && this.#merging === null
+  }
+
+  /** Whether it is pulling, or has yet to compare itself with a node. */
+  get isCatchingUp(): boolean {
+    return !this.peer.hasTriedAll || this.#pulling !== null
+  }
+
+  encode(): Uint8Array {
+    const digest = encodeFrame({ kind: 'digest', node: this.#hive.membership.number, sums: [...this.#store.index.sums] })
+    return Buffer.concat([this.#store.boundsFrame(), digest])
+  }
+
+  merge(data: Uint8Array): void {
+    if (this.#receivedBytes > receivedBytesMax) return
+    this.#received.push(new Uint8Array(data))
+    this.#receivedBytes += data.length
+    this.#merging ??= this.#mergeReceived()
+  }
+
+  async #mergeReceived(): Promise<void> {
+    // The request gets its response first
+    await this.#store.options.clock.sleep(0)
+    while (this.#received.length > 0) {
+      const data = Buffer.concat(this.#received.splice(0))
+      this.#receivedBytes = 0
+      await this.#mergeInSlices(data).catch((thrown: unknown) =>
+        this.#store.options.logger.error({ err: messageOf(thrown) }, 'Cannot store the incidents of another node'),
+      )
+    }
+    if (this.#digests.size > 0) this.#pulling ??= this.#pullAll()
+    this.#merging = null
+  }
+
+  async #mergeInSlices(data: Uint8Array): Promise<void> {
+    if (!this.#isClosed) await takeSlices(this.#mergeSteps(data), this.#store.options.clock, () => !this.#isClosed)
+  }
+
+  *#mergeSteps(data: Uint8Array): Steps {
+    for (const { frame } of framesIn(data)) {
+      const message = decodeFrame(frame)
+      if (message.kind === 'incident') this.#store.put(message.record, 'peer')
+      else if (message.kind === 'bounds') this.#store.mergeBounds(message)
+      else if (message.kind === 'digest') this.#digests.set(message.node as NodeId, message)
+      yield
+    }
+  }
+
+  async #pullAll(): Promise<void> {
+    await Promise.resolve()
+    for (const [node, { sums }] of this.#digests) {
+      this.#digests.delete(node)
+      try {
+        for (const [bucket, sum] of sums.entries()) if (sum !== this.#store.index.sums[bucket]) await this.#pull(node, bucket)
+      } catch (thrown) {
+        // The next digest repeats it
+        this.#store.options.logger.debug({ node, err: messageOf(thrown) }, 'Cannot fetch the incidents of another node')
+      }
+    }
+    this.#pulling = null
+  }
+
+  async #pull(node: NodeId, bucket: number): Promise<void> {
+    const known = this.#store.index.inBucket(bucket).map(({ checksum }) => checksum)
+    for (let hasMore = true; hasMore && !this.#isClosed;) {
+      const parts = [{ key: pullKey, data: encodeFrame({ kind: 'pull', bucket, known }) }]
+      const request: GossipRequest = { kind: 'gossip', from: this.#hive.membership.number, name: this.key, parts, pull: 'none' }
+      const response = (await this.#hive.request(node, request, pullTimeoutMs)) as GossipResponse
+      const data = Buffer.concat(response.parts.map((part) => part.data))
+      await this.#mergeInSlices(data)
+      await this.#store.whenWritten()
+      // Merged incidents may have other checksums, and expired ones are not kept
+      for (const { frame } of framesIn(data)) known.push(checksumOf(frame))
+      hasMore = data.length >= pullBytesMax
+    }
+  }
+
+  #withPulled({ parts }: GossipRequest, response: GossipResponse): GossipResponse {
+    const part = parts.find(({ key }) => key === pullKey)
+    if (part === undefined || !this.peer.isMember) return response
+    const { bucket, known } = decodeFrame(part.data) as IncidentPull
+    const checksums = new Set(known)
+    const frames: Uint8Array[] = []
+    let bytes = 0
+    for (const entry of this.#store.index.inBucket(bucket)) {
+      const frame = checksums.has(entry.checksum) || this.#store.hasExpired(entry) ? null : this.#store.frameOf(entry)
+      if (frame !== null) frames.push(frame)
+      if ((bytes += frame?.length ?? 0) >= pullBytesMax) break
+    }
+    return { ...response, parts: [{ key: this.key, data: Buffer.concat(frames) }] }
+  }
+
+  /** Sends the last changes. */
+  async close(): Promise<void> {
+    await this.#merging
+    this.#isClosed = true
+    await this.peer.close()
+  }
+}

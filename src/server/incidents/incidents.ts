@@ -1,0 +1,127 @@
+// The record of incidents of a server: its store, the recorder that rules and the embedded Alertmanager call, and the exchange with other
+// nodes. It outlives both of these, so that it gets their first and last facts.
+import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
+import { incidentsFile } from '../../../protocols/http/backup-responses.ts'
+import { ClockSteps } from '../../alerting/alerts/clock-steps.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { clientBytes } from '../../base/memory/client-memory.ts'
+import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
+import { IncidentReader, type ReaderDependencies } from '../../incidents/reader.ts'
+import { IncidentRecorder, type RuleSlots } from '../../incidents/recorder.ts'
+import { IncidentStore } from '../../incidents/store.ts'
+import { every, type Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { Settings } from '../prometheus/settings.ts'
+import { IncidentExchange } from './exchange.ts'
+
+export type IncidentPorts = Readonly<{
+  clock: Clock
+  disk: Disk
+  logger: Logger
+  /** Null if the server is alone. */
+  hive: GossipHive | null
+  /** The label whose values are the tenants; default: there are none. */
+  scopeLabel?: () => string
+}>
+
+const pollEveryMs = 1_000
+const reviewEveryMs = 60_000
+/** Expired incidents are hidden at once. They are deleted when the clock has been steady for this long, so a wrong one can be corrected. */
+const steadyMs = 6 * 3_600_000
+const clockSetMs = 3_600_000
+/** How long a request waits for the file to be read. */
+const loadMsMax = 10_000
+
+export class Incidents {
+  readonly store: IncidentStore
+  readonly recorder: IncidentRecorder
+  /** Set when the rules are created. Returns null while it is unknown which rules other nodes evaluate. */
+  ruleSlots: () => RuleSlots | null = () => null
+  readonly #ports: IncidentPorts
+  readonly #tenantLabel: () => string
+  readonly #steps: ClockSteps
+  readonly #loading: Promise<void>
+  readonly #timers: (() => void)[] = []
+  #exchange: IncidentExchange | null = null
+  /** On the monotonic clock. */
+  #expireAfterMs: number
+  #isClosed = false
+
+  /** Begins to read the file. The start of the server does not wait for that. */
+  constructor({ flags, dataDirectory, memory }: Pick<Settings, 'flags' | 'dataDirectory' | 'memory'>, ports: IncidentPorts) {
+    const { clock, disk, hive, scopeLabel = () => '' } = (this.#ports = ports)
+    this.#tenantLabel = scopeLabel
+    this.#steps = new ClockSteps(clock)
+    this.#expireAfterMs = clock.monotonicMs() + steadyMs
+    this.store = new IncidentStore({
+      clock,
+      disk,
+      logger: ports.logger.child({ component: 'incidents' }),
+      path: `${dataDirectory}/${incidentsFile}`,
+      retentionMs: flags['incidents.retention'],
+      sizeMax: Math.min(flags['incidents.max-size'], clientBytes(memory.limitBytes, 'incidents')),
+    })
+    const isCurrent = (): boolean => hive === null || this.#exchange?.isCurrent === true
+    this.recorder = new IncidentRecorder({ store: this.store, tenantLabel: scopeLabel, isCurrent })
+    this.#loading = this.store.load().then(() => this.#start())
+  }
+
+  #start(): void {
+    if (this.#isClosed) return
+    const { clock, hive } = this.#ports
+    const exchange = (this.#exchange = hive && new IncidentExchange(this.store, hive))
+    if (exchange !== null) this.#timers.push(every(clock, pollEveryMs, () => exchange.peer.poll()))
+    this.#timers.push(every(clock, reviewEveryMs, () => this.#review()))
+    this.recorder.resume()
+  }
+
+  #review(): void {
+    const nowMs = this.#ports.clock.monotonicMs()
+    this.recorder.review(this.ruleSlots())
+    if (Math.abs(this.#steps.read().stepMs) > clockSetMs) this.#expireAfterMs = nowMs + steadyMs
+    if (nowMs < this.#expireAfterMs) return
+    this.#expireAfterMs = nowMs + steadyMs
+    this.store.removeExpired()
+  }
+
+  /** Throws UNAVAILABLE if the file has not been read. */
+  async reader(request: Pick<ReaderDependencies, 'scope' | 'samples'>): Promise<IncidentReader> {
+    const { store } = this
+    if (!store.isLoaded && store.problem === null) await Promise.race([this.#loading, this.#ports.clock.sleep(loadMsMax)])
+    if (!store.isLoaded) throw new PromhiveError('UNAVAILABLE', 'the record of incidents has not been read yet; the log says if that fails')
+    return new IncidentReader({ ...request, store, tenantLabel: this.#tenantLabel(), warnings: this.#hiveWarnings() })
+  }
+
+  #hiveWarnings(): string[] {
+    if (this.#exchange === null) return []
+    const { peer, isCatchingUp } = this.#exchange
+    return [
+      !peer.isMember && 'this node is not a member of its hive, so it lacks the latest incidents',
+      isCatchingUp && 'this node is still fetching incidents from the others',
+      peer.mayMissAlerts && 'a node of the hive does not respond, so its latest incidents may be missing',
+      peer.addresses('absent').length > 0 && 'some nodes run a release before 0.5, which records no incidents',
+    ].filter((warning) => warning !== false)
+  }
+
+  metrics(): MetricFamily[] {
+    const { index, counts, options, problem } = this.store
+    return [
+      singleMetric('gauge', 'promhive_incidents', 'Number of incidents in the record.', index.count),
+      singleMetric('gauge', 'promhive_incidents_size_bytes', 'Size of the record of incidents.', index.size),
+      singleMetric('gauge', 'promhive_incidents_size_limit_bytes', 'Size above which incidents are evicted.', options.sizeMax),
+      singleMetric('counter', 'promhive_incidents_evicted_total', 'Incidents removed early to keep the size.', counts.evicted),
+      singleMetric('counter', 'promhive_incidents_dropped_updates_total', 'Updates of incidents that were not recorded.', counts.dropped),
+      singleMetric('gauge', 'promhive_incidents_file_failing', 'Whether the file cannot be read or written.', Number(problem !== null)),
+    ]
+  }
+
+  /** To be called when the rules and the embedded Alertmanager have stopped. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    for (const cancel of this.#timers) cancel()
+    await this.recorder.close()
+    await this.#exchange?.close()
+    await this.store.close()
+  }
+}
