@@ -4,6 +4,7 @@ import { expect, it } from 'vitest'
 import { isLong } from '../support/long-tests.ts'
 import { judge } from '../support/paging/judge.ts'
 import { planOf } from '../support/paging/plan.ts'
+import { recordProblems } from '../support/paging/record.ts'
 import { run, shrink, timeline } from '../support/paging/run.ts'
 
 const { SEED, SHRINK, EVENTS } = process.env
@@ -19,7 +20,7 @@ it.each(seeds)('the pager gets what undisturbed rules give, seed %i', async (see
 
 it.skipIf(SEED !== undefined)('the judge accepts an undisturbed run, and notices each kind of wrong notification in it', async () => {
   const plan = { ...planOf(4), events: [], endMs: 700_000 }
-  const { observed, problems, demanded } = await run(plan)
+  const { observed, records, readMs, problems, demanded } = await run(plan)
   expect(problems).toEqual([])
   expect(demanded).toBeGreaterThan(10)
   const [page, resolution] = observed.pages.filter(({ alert }) => alert === 'LongDown h1')
@@ -36,4 +37,11 @@ it.skipIf(SEED !== undefined)('the judge accepts an undisturbed run, and notices
   expect(replacing(resolution, moved(resolution, -roundMs))).toContain('false resolution')
   expect(replacing(page, { ...page, atMs: 0 }, { ...resolution, atMs: 1 }, page)).toContain('false page')
   expect(problemsWith({ heartbeatsMs: observed.heartbeatsMs.toSpliced(5, 1) })).toContain('missing heartbeat')
+
+  const recordAgainst = (changes) => recordProblems(plan, { ...observed, ...changes }, records, readMs).map(({ text }) => text)
+  const withPage = (...pages) => recordAgainst({ pages: observed.pages.flatMap((one) => (one === page ? pages : [one])) })
+  expect(withPage()[0]).toContain('which the pager lacks')
+  expect(withPage(page, moved(page, 1_000))[0]).toContain('lacks the notification')
+  expect(withPage({ ...page, startsAtMs: page.startsAtMs + 1 })[0]).toContain('fired at another time')
+  expect(recordAgainst({ listed: [] })[0]).toContain('unlike ALERTS')
 })

@@ -45,7 +45,7 @@ export const faultTests = [
   'test/sim/{bucket-checks,bucket-storages-model,deletion-repeats,hive-import-room}.test.ts',
   'test/sim/{hive-alert-moves,hive-traffic,rule-batches}.test.ts',
   'test/sim/{paging,restart-paging}.test.ts',
-  'test/e2e/many-senders.test.ts',
+  'test/e2e/{incidents,many-senders}.test.ts',
   'test/{sim,e2e}/passing-failures.test.ts',
   'test/e2e/no-access.test.ts',
   'test/e2e/{nginx,request-memory}.test.ts',

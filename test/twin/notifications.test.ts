@@ -85,6 +85,8 @@ async function run({ seed, nodes, upgrades, events, flags }: Plan, { onTestFinis
     // A duplicate would come when the last peer has its turn
     if (isDrawn) await sleep(nodes * peerTimeoutSeconds * 1000)
     await twin.compare()
+    // Release 0.3.0 has notified without a record
+    if (!upgrades) await twin.compareRecords()
   } catch (thrown) {
     const path = join(mkdtempSync(join(tmpdir(), 'promhive-twin-')), 'notifications.log')
     writeFileSync(path, `${steps.join('\n')}\n---- reference\n${reference.pager.log}---- Promhive\n${pager.log}${installation.log}`)

@@ -1,11 +1,13 @@
 // Runs a plan of the paging simulation, and prints what happened.
+import type { Incident } from '../../../protocols/http/incidents.ts'
 import { eventKinds, type Stage } from './events.ts'
 import { judge, seconds, type Observed, type Verdict } from './judge.ts'
 import type { PagingPlan } from './plan.ts'
+import { recordProblems, recordsOf } from './record.ts'
 import { hostsOf, modelsOf, rulesOf } from './rules.ts'
 import { alertOf, Site } from './site.ts'
 
-export type PagingRun = Verdict & { plan: PagingPlan; observed: Observed; log: string[] }
+export type PagingRun = Verdict & { plan: PagingPlan; observed: Observed; records: Map<string, Incident[]>; readMs: number; log: string[] }
 
 export async function run(plan: PagingPlan): Promise<PagingRun> {
   const edits = { annotations: 0, files: 0, groups: 0 }
@@ -30,9 +32,12 @@ export async function run(plan: PagingPlan): Promise<PagingRun> {
     const listed = (await site.query('ALERTS{alertstate="firing"}')).map(({ metric }) => alertOf(metric))
     const observed = { pages, heartbeatsMs, listed }
     const { problems, demanded } = judge(plan, observed)
+    const records = await recordsOf(site)
+    const readMs = world.clock.nowMs()
+    problems.push(...recordProblems(plan, observed, records, readMs))
     for (const line of world.log.filter((one) => /BUG|Actor failed/.test(one)))
       problems.push({ atMs: Number.parseFloat(line) * 1000, alert: 'none', text: `bug: ${line.trim()}` })
-    return { plan, problems, demanded, observed, log: world.log }
+    return { plan, problems, demanded, observed, records, readMs, log: world.log }
   } finally {
     world.end()
   }

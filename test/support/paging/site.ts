@@ -43,8 +43,17 @@ export type SiteOptions = {
   rules: RuleFiles
   seed?: number
 }
-/** Times are monotonic. */
-export type Page = { atMs: number; alert: string; status: 'firing' | 'resolved'; from: string }
+/** `atMs` is monotonic, and the other times are wall times. The pager responds after `delayMs`. */
+export type Page = {
+  atMs: number
+  alert: string
+  status: 'firing' | 'resolved'
+  from: string
+  wallMs: number
+  delayMs: number
+  startsAtMs: number
+  endsAtMs: number
+}
 
 /** The name of an alert, followed by the values of the labels that tell its instances apart, such as `Full d0 h4`. */
 export function alertOf({ alertname, disk, env, instance }: Record<string, string>): string {
@@ -107,9 +116,10 @@ export class Site {
 
   async #page(alerts, from: string) {
     if (this.pager.isRefusing) return { status: 503 }
-    for (const { labels, status } of alerts) {
+    for (const { labels, status, startsAt, endsAt } of alerts) {
       const alert = alertOf(labels)
-      this.pages.push({ atMs: this.nowMs, alert, status, from })
+      const times = { wallMs: this.world.clock.nowMs(), startsAtMs: Date.parse(startsAt), endsAtMs: Date.parse(endsAt) }
+      this.pages.push({ atMs: this.nowMs, alert, status, from, delayMs: this.pager.delayMs, ...times })
       this.world.say(`pager: ${alert} ${status}, from ${from}`)
     }
     if (this.pager.delayMs > 0) await this.world.clock.sleep(this.pager.delayMs)

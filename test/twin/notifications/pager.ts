@@ -5,8 +5,11 @@ import { Exporter } from '../../support/exporter.ts'
 
 export type Labels = Readonly<Record<string, string>>
 export type Incident = { receiver: string; groupKey: string; alert: string; isOpen: boolean }
-/** `sender` is the external URL of the Alertmanager. A duplicate neither opens nor closes an incident. */
-export type Notification = Readonly<{ sender: string; status: string; isDuplicate: boolean; line: string }>
+/**
+ * `sender` is the external URL of the Alertmanager. A duplicate neither opens nor closes an incident.
+ * `alerts` has a text with the receiver, the labels and the status of each.
+ */
+export type Notification = Readonly<{ sender: string; status: string; isDuplicate: boolean; line: string; alerts: readonly string[] }>
 
 export const printLabels = (labels: Labels): string =>
   Object.entries(labels)
@@ -73,6 +76,12 @@ export class Pager {
     else this.#incomplete.delete(group)
     const content = alerts.map(printAlert).join(', ')
     const line = `${new Date().toISOString()} ${sender} to ${receiver} ${groupKey}: ${content}`
-    this.notifications.push({ sender, status, isDuplicate, line })
+    this.notifications.push({
+      sender,
+      status,
+      isDuplicate,
+      line,
+      alerts: alerts.map((one) => `${receiver} ${printLabels(one.labels)} ${one.status}`),
+    })
   }
 }

@@ -54,6 +54,37 @@ export class Twin {
     if (duplicates.length > 0 && !allowsDuplicates) throw new Error(`duplicates:\n${duplicates.map(({ line }) => line).join('\n')}`)
   }
 
+  /**
+   * The record of incidents must be the same on all nodes, and list what the pager has received. A node that is killed cannot record the
+   * notification that it is sending, which another then repeats, so consecutive equal notifications of an alert count as one.
+   */
+  async compareRecords(): Promise<void> {
+    const changesOf = (lines: readonly string[]): string[] =>
+      [...Map.groupBy(lines, (line) => line.replace(/ \w+$/, '')).values()].flatMap((same) =>
+        same.filter((line, i) => line !== same[i - 1]).map((line, i) => `${line} #${i + 1}`),
+      )
+    const printed = (record) => record.map((incident) => JSON.stringify(incident))
+    const [first, ...others] = this.installation.running.map(serverOf)
+    await this.#untilEqual('notifications in the record', async () => {
+      const sent = (await recordOf(first)).flatMap(({ labels, addedLabels, timeline }) =>
+        timeline
+          .filter(({ outcome }) => outcome === 'sent')
+          .map(({ atMs, receiver, status }) => ({ atMs, line: `${receiver} ${printLabels({ ...labels, ...addedLabels })} ${status}` })),
+      )
+      const recorded = sent.sort((a, b) => a.atMs - b.atMs).map(({ line }) => line)
+      return [changesOf(recorded), changesOf(this.pager.notifications.flatMap(({ alerts }) => alerts))]
+    })
+    await this.#untilEqual('incidents in the record', async () => {
+      const paged = (await recordOf(first)).flatMap(({ labels, addedLabels, receivers }) =>
+        receivers.map((receiver) => ({ name: `${receiver} ${printLabels({ ...labels, ...addedLabels })}` })),
+      )
+      const numbered = (all) => [...Map.groupBy(all, ({ name }) => name)].map(([name, same]) => `${name}: ${same.length}`)
+      return [numbered(paged), numbered(this.pager.incidents.map((one) => ({ name: withoutKey(one) })))]
+    })
+    for (const other of others)
+      await this.#untilEqual('records', async () => (await Promise.all([other, first].map(recordOf))).map(printed))
+  }
+
   /** Release 0.3.0 makes mistakes of its own, so it only has to open the incidents that the new version must continue. */
   async untilReleaseHasNotified(): Promise<void> {
     await this.#untilReferenceHasNotified()
@@ -126,6 +157,13 @@ async function stateOf(api: AlertmanagerApi): Promise<string[]> {
     ...(await api.alerts()).map(({ labels, status }) => `${printLabels(labels)} ${status.state}`),
     ...(await api.activeSilences()).map(({ comment }) => `silence of ${comment}`),
   ]
+}
+
+async function recordOf({ url }: Server) {
+  const get = async (path: string) => (await (await fetch(`${url}/api/promhive/incidents${path}`)).json()).data
+  const incidents = []
+  for (const { id } of (await get('?limit=1000')).incidents) incidents.push(await get(`/${id}`))
+  return incidents
 }
 
 async function firingAlertsOf(server: Server): Promise<string[]> {

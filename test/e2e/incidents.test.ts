@@ -1,0 +1,117 @@
+// The record of incidents of a real server with two tenants: over a restart, a crash and a restore, and from samples once it is gone.
+import { rmSync } from 'node:fs'
+import { expect, it, onTestFinished } from 'vitest'
+import { bearer, tokenLine } from '../support/access/guarded.ts'
+import { Exporter } from '../support/exporter.ts'
+import { freePort, Process, until } from '../support/processes.ts'
+import { node, program, ServerHome, type Server } from '../support/server.ts'
+
+const waitMs = 60_000
+
+async function runTool(...words: string[]) {
+  const tool = new Process(node, [program, ...words])
+  expect(await tool.exited, tool.log).toBe(0)
+  return tool.log
+}
+
+it('incidents keep their ids and times, and tenants see only their own', { timeout: 280_000 }, async () => {
+  const broken = { shop: 0, bank: 0 }
+  const exporter = await Exporter.text(() => `broken{team="shop"} ${broken.shop}\nbroken{team="bank"} ${broken.bank}\n`)
+  const pager = await Exporter.text(() => '')
+  const files = {
+    'rules.yml':
+      'groups: [{ name: g, rules: [{ alert: Broken, expr: broken > 0, for: 1s, annotations: { summary: "of {{ $labels.team }}" } }] }]',
+    'alertmanager.yml': JSON.stringify({
+      route: { receiver: 'pager', group_by: ['...'], group_wait: '0s', group_interval: '1s' },
+      receivers: [{ name: 'pager', webhook_configs: [{ url: `http://${pager.address}/` }] }],
+    }),
+    'access.yml': JSON.stringify({
+      scope_label: 'team',
+      tokens: ['shop', 'bank'].map(tokenLine),
+      grants: [
+        { anonymous: true, may: ['admin'] },
+        ...['shop', 'bank'].map((team) => ({ tokens: [team], may: ['read', 'write', 'silence'], scope: [team] })),
+      ],
+    }),
+  }
+  const config = JSON.stringify({
+    global: { scrape_interval: '1s', evaluation_interval: '1s', external_labels: { region: 'eu' } },
+    alerting: { alert_relabel_configs: [{ target_label: 'alertname', replacement: 'Renamed' }] },
+    rule_files: ['rules.yml'],
+    scrape_configs: [{ job_name: 'app', static_configs: [{ targets: [exporter.address] }] }],
+  })
+  const [home, restored] = [new ServerHome({ config, files }), new ServerHome({ config, files })]
+  const alertmanager = `127.0.0.1:${await freePort()}`
+  let server: Server
+  const start = async (at: ServerHome) => {
+    const ofAlertmanager = [`--alertmanager.config.file=${at.path}/alertmanager.yml`, `--alertmanager.web.listen-address=${alertmanager}`]
+    server = await at.start(...ofAlertmanager, `--web.access.file=${at.path}/access.yml`, '--web.enable-admin-api', '--storage.workers=1')
+  }
+  onTestFinished(async () => {
+    await Promise.all([server?.stop('SIGKILL'), exporter.stop(), pager.stop()])
+    for (const one of [home, restored]) one.remove()
+  })
+  const request = (path: string, team = '') => fetch(`${server.url}/api/promhive/incidents${path}`, { headers: team ? bearer(team) : {} })
+  const get = async (path: string, team = '') => (await (await request(path, team)).json()).data
+  const record = async (team = '') => Promise.all((await get('', team)).incidents.map(({ id }) => get(`/${id}`, team)))
+  const kindsOf = ({ timeline }) => timeline.map(({ kind, status }) => (status ? `${kind} ${status}` : kind)).join()
+  const untilLatest = (team: string, kinds: string) =>
+    until(`${team}: ${kinds}`, async () => (await record(team)).slice(0, 1).find((one) => kindsOf(one) === kinds), waitMs, 250)
+  const post = async (path: string, team: string, body: object) => {
+    const headers = { ...bearer(team), 'Content-Type': 'application/json' }
+    expect((await fetch(`http://${alertmanager}/api/v2/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })).status).toBe(200)
+  }
+  const [paged, whole] = ['pending,fired,notified firing', 'pending,fired,notified firing,ended,notified resolved']
+
+  await start(home)
+  Object.assign(broken, { shop: 3, bank: 1 })
+  const first = await untilLatest('shop', paged)
+  expect(first).toMatchObject({ labels: { alertname: 'Broken' }, addedLabels: { alertname: 'Renamed', region: 'eu' }, value: '3' })
+  expect(first).toMatchObject({ annotations: { summary: 'of shop' }, rule: { expr: 'broken > 0', forMs: 1_000 }, receivers: ['pager'] })
+  await untilLatest('bank', paged)
+  await server.stop()
+  await start(home)
+  broken.shop = 0
+  expect(await untilLatest('shop', whole)).toMatchObject({ id: first.id, firedMs: first.firedMs, endReason: 'resolved' })
+  broken.shop = 1
+  await untilLatest('shop', paged)
+  const hour = { startsAt: new Date(), endsAt: new Date(Date.now() + 3_600_000) }
+  await post('silences', 'bank', { ...hour, matchers: [{ name: 'job', value: 'app', isRegex: false }], createdBy: 'bo', comment: 'known' })
+  const ofBank = await untilLatest('bank', `${paged},silenced`)
+  await post('alerts', 'bank', [{ labels: { alertname: 'Posted' }, endsAt: new Date(Date.now() + 3_000) }])
+  expect(await untilLatest('bank', 'fired,notified firing,ended,notified resolved')).toMatchObject({
+    source: 'posted',
+    endReason: 'expired',
+  })
+  broken.shop = 0
+  await untilLatest('shop', whole)
+  await runTool('cluster', 'backup', restored.dataDirectory, `--url=${server.url}`)
+  const before = await record()
+  expect(before).toHaveLength(4)
+
+  await server.stop('SIGKILL')
+  await start(home)
+  expect(await record()).toEqual(before)
+  expect(await record('shop')).toEqual(before.filter(({ labels }) => labels.team === 'shop'))
+  expect((await get('/summary', 'shop')).rules).toMatchObject([{ name: 'Broken', incidents: 2, paged: 2, short: 2 }])
+  for (const path of [`/${ofBank.id}`, `/${ofBank.id}/markdown`]) expect((await request(path, 'shop')).status).toBe(404)
+  for (const query of ['limit=1001', 'state=x', 'match[]={', 'after=x', 'start=2&end=1'])
+    expect((await request(`?${query}`)).status).toBe(400)
+  const amtool = (...words: string[]) => runTool('amtool', `--alertmanager.url=http://${alertmanager}`, 'incident', ...words)
+  expect((await amtool('Broken', 'team=shop')).match(/Broken +resolved .* pager/g)).toHaveLength(2)
+  expect(await amtool('summary')).toMatch(/Broken +3 +3/)
+  expect(await amtool('show', ofBank.id)).toContain('Silenced by bo')
+
+  await server.stop()
+  await start(restored)
+  expect(await record()).toEqual(before)
+
+  await server.stop()
+  rmSync(`${home.dataDirectory}/incidents`, { recursive: true })
+  await start(home)
+  const timesOf = ({ id, startMs, firedMs, endMs, labels }) => ({ id, startMs, firedMs, endMs, labels })
+  const sampled = await record('shop')
+  expect(sampled.map(timesOf)).toEqual(before.filter(({ labels }) => labels.team === 'shop').map(timesOf))
+  expect(sampled.map(({ source }) => source)).toEqual(['samples', 'samples'])
+  expect((await request(`/${sampled[0].id}`, 'bank')).status).toBe(404)
+})

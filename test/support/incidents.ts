@@ -1,0 +1,30 @@
+// Records of incidents for tests.
+import type { IncidentRecord, RecordedEvent } from '../../protocols/bus/incident-records.ts'
+import { labelsFromObject } from '../../src/model/labels.ts'
+
+export function pageEvent(atMs: number, changes: object = {}): RecordedEvent {
+  const fields = { receiver: 'pager', integration: 'webhook[0]', status: 'firing', outcome: 'sent', reason: 'first notification' } as const
+  return { kind: 'notified', atMs, ...fields, error: '', alerts: 1, ...changes }
+}
+
+/** It has fired at its start. `endMs` is null while it is active. */
+export function incidentRecord(
+  labels: Record<string, string>,
+  startMs: number,
+  endMs: number | null,
+  changes: object = {},
+): IncidentRecord {
+  return {
+    labels: labelsFromObject(labels),
+    startMs,
+    source: 'posted',
+    tenant: labels['team'] ?? '',
+    firedMs: startMs,
+    status: { version: Number(endMs !== null), ruleKey: '', end: endMs === null ? null : { reason: 'resolved', atMs: endMs } },
+    details: { rank: 0, annotations: [], generatorUrl: '', rule: null },
+    addedLabels: [],
+    events: [],
+    isShortened: false,
+    ...changes,
+  }
+}

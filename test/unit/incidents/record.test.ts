@@ -1,0 +1,225 @@
+// From the facts of rules, of an Alertmanager and of samples to what the API shows. test/sim/paging.test.ts covers whole servers.
+import { expect, it } from 'vitest'
+import { incidentStates } from '../../../protocols/http/incidents.ts'
+import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
+import { acknowledgementDraft } from '../../../src/alerting/muting/acknowledgements.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { timeZone, utc } from '../../../src/base/time-zone.ts'
+import { incidentMarkdown } from '../../../src/incidents/markdown.ts'
+import { IncidentReader } from '../../../src/incidents/reader.ts'
+import { IncidentRecorder } from '../../../src/incidents/recorder.ts'
+import { IncidentStore } from '../../../src/incidents/store.ts'
+import { labelsFromObject } from '../../../src/model/labels.ts'
+import { equals } from '../../../src/model/matcher.ts'
+import { momentOf } from '../../../src/model/moment.ts'
+import { Scope } from '../../../src/model/scope.ts'
+import { staleHigh, staleLow } from '../../../src/model/staleness.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { pendingAlert } from '../../../src/rules/alerting-rule.ts'
+import { incidentRecord, pageEvent } from '../../support/incidents.ts'
+
+const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000]
+const t0 = Date.parse('2026-03-10T12:00:00Z')
+const everything = { startMs: -Infinity, endMs: Infinity, selectors: [], receiver: '', states: incidentStates }
+const down = labelsFromObject({ alertname: 'Down', team: 'a' })
+
+async function setUp(series = []) {
+  const clock = simulatedClock(t0)
+  const options = {
+    clock,
+    disk: simulatedDisk(seededRng(1)),
+    logger: silentLogger,
+    path: '/records',
+    retentionMs: 90 * dayMs,
+    sizeMax: 1e9,
+  }
+  const store = new IncidentStore(options)
+  await store.load()
+  const recorder = new IncidentRecorder({ store, tenantLabel: () => 'team', isCurrent: () => true })
+  const alertmanager = { alerts: [], onChange: (_silence) => {} }
+  const silences = { matching: () => [], onChange: (listener) => (alertmanager.onChange = listener) }
+  recorder.watch({ alerts: () => alertmanager.alerts, silences })
+  const select = async (_, startMs, endMs) => series.map((one) => rawSeries(one, startMs, endMs))
+  const reader = (scope = null) =>
+    new IncidentReader({ store, scope, samples: { select, gapMs: 5 * minuteMs }, tenantLabel: 'team', warnings: [] })
+  const list = async (filter = {}) => (
+    await clock.advance(1),
+    (await reader().list({ ...everything, ...filter }, 100, '')).incidents.toReversed()
+  )
+  const spans = async (filter = {}) =>
+    (await list(filter)).map(({ startMs, firedMs, endMs, endReason }) => [
+      ...[startMs, firedMs, endMs].map((ms) => ms && ms - t0),
+      endReason,
+    ])
+  const evaluate = async (slotMs: number, ...alerts) => {
+    recorder.evaluated({
+      record: { id: 1, identity: 'Down' },
+      expr: 'up == 0',
+      forMs: 0,
+      group: 'g',
+      file: 'f',
+      slotMs: t0 + slotMs,
+      alerts,
+    })
+    await clock.advance(1)
+  }
+  return { clock, store, recorder, alertmanager, reader, list, spans, evaluate }
+}
+
+/** Samples each minute from `fromMs` until `toMs`, where there is a staleness marker unless the server has crashed. */
+function rawSeries({ state, fromMs, toMs, hasMarker = true }, startMs: number, endMs: number) {
+  const all = Array.from({ length: (toMs - fromMs) / minuteMs + Number(hasMarker) }, (_, i) => t0 + fromMs + i * minuteMs)
+  const times = Float64Array.from(all.filter((ms) => ms >= startMs && ms <= endMs))
+  const values = new Float64Array(times.length).fill(1)
+  if (times.at(-1) === t0 + toMs) new Uint32Array(values.buffer).set([staleLow, staleHigh], 2 * times.length - 2)
+  return { labels: labelsFromObject({ __name__: 'ALERTS', alertname: 'Down', team: 'a', alertstate: state }), times, values }
+}
+
+function posted(startMs: number, endMs: number, updatedMs: number, changes = {}) {
+  const times = { startsAt: momentOf(t0 + startMs), endsAt: momentOf(t0 + endMs), updatedAtMs: t0 + updatedMs }
+  return { identity: new AlertIdentity(down), annotations: [], endsByTimeout: false, generatorUrl: '', ...times, ...changes }
+}
+
+const firing = (startMs: number, seenMs = startMs, changes = {}) => ({
+  ...pendingAlert(down, ['summary', `seen at ${seenMs}`], 1, t0 + startMs),
+  ...{ state: 'firing', firedAtMs: t0 + startMs, seenAtMs: t0 + seenMs, ...changes },
+})
+
+it('two outages of three minutes before the record are two incidents, whose ids do not depend on the range', async () => {
+  const { spans, list, reader } = await setUp([
+    { state: 'firing', fromMs: -5 * dayMs, toMs: -2 * dayMs },
+    { state: 'pending', fromMs: -40 * minuteMs, toMs: -38 * minuteMs },
+    { state: 'firing', fromMs: -38 * minuteMs, toMs: -35 * minuteMs },
+    { state: 'firing', fromMs: -34 * minuteMs, toMs: -31 * minuteMs },
+    { state: 'pending', fromMs: -20 * minuteMs, toMs: -18 * minuteMs, hasMarker: false },
+  ])
+  const all = await spans()
+  expect(all).toEqual([
+    [-5 * dayMs, -5 * dayMs, -2 * dayMs, 'resolved'],
+    [-40 * minuteMs, -38 * minuteMs, -35 * minuteMs, 'resolved'],
+    [-34 * minuteMs, -34 * minuteMs, -31 * minuteMs, 'resolved'],
+    [-20 * minuteMs, null, -19 * minuteMs, 'unknown'],
+  ])
+  // The pieces that are read begin at each of the samples and markers
+  for (let ms = -45 * minuteMs; ms < -15 * minuteMs; ms += minuteMs)
+    expect((await spans({ startMs: t0 - dayMs + 5 * minuteMs + ms })).slice(-3)).toEqual(all.slice(1))
+  expect(await spans({ startMs: t0 - 3.5 * dayMs, endMs: t0 - 3.5 * dayMs })).toEqual([all[0]])
+  for (const incident of await list()) expect(await reader().get(incident.id)).toMatchObject({ ...incident, source: 'samples' })
+})
+
+it('an alert that fires when the record begins is listed once', async () => {
+  const { spans, evaluate } = await setUp([{ state: 'firing', fromMs: -10 * minuteMs, toMs: 0, hasMarker: false }])
+  await evaluate(0, firing(-10 * minuteMs - 400, 0))
+  expect(await spans()).toEqual([[-10 * minuteMs - 400, -10 * minuteMs - 400, null, null]])
+})
+
+it('keeps the id while a downtime postpones an alert, and the annotations from when it fired', async () => {
+  const { list, spans, evaluate } = await setUp()
+  await evaluate(0, pendingAlert(down, [], 1, t0))
+  const [{ id }] = await list()
+  for (const seenMs of [50, 60]) await evaluate(seenMs, firing(0, seenMs, { activeAtMs: t0 + 20, firedAtMs: t0 + 50 }))
+  await evaluate(70, firing(0, 60, { state: 'inactive', firedAtMs: t0 + 50, resolvedAtMs: t0 + 70 }))
+  expect(await list()).toMatchObject([{ id, annotations: { summary: 'seen at 50' } }])
+  expect(await spans()).toEqual([[0, 50, 70, 'resolved']])
+})
+
+it('joins the incidents that two nodes have begun for an alert, and both ids lead to it', async () => {
+  const { list, recorder, reader, evaluate } = await setUp()
+  await evaluate(15, firing(15))
+  const origin = { rule: '', labels: down, activeAtMs: t0 + 15, beganAtMs: t0 + 15, seenAtMs: t0 + 15 }
+  recorder.notified([posted(15, hourMs, 15, { origin })], t0, pageEvent(t0 + 20) as never)
+  const [later] = await list()
+  await evaluate(30, firing(0, 30))
+  const all = await list()
+  expect(all).toMatchObject([{ startMs: t0, state: 'firing', receivers: ['pager'] }])
+  expect((await reader().get(later.id)).id).toBe(all[0].id)
+})
+
+it('ends the incident of a rule that is no longer evaluated, and reopens it if the rule returns', async () => {
+  const { spans, recorder, evaluate } = await setUp()
+  await evaluate(10, firing(10))
+  const review = (isOutdated: boolean) => {
+    recorder.review(() => [{ record: { id: 1, identity: 'Down' }, slotMs: t0 + 40, isOutdated: () => isOutdated }])
+    return spans()
+  }
+  for (const isOutdated of [false, false, true]) expect(await review(isOutdated)).toEqual([[10, 10, null, null]])
+  expect(await review(true)).toEqual([[10, 10, 40, 'unknown']])
+  await evaluate(90, firing(10, 90))
+  expect(await spans()).toEqual([[10, 10, null, null]])
+})
+
+it('the servers of an HA pair post one incident, also to different nodes, and the next outage is another', async () => {
+  const { spans, store, recorder } = await setUp()
+  recorder.received([posted(12, 500, 12)])
+  await spans()
+  store.put(incidentRecord({ alertname: 'Down', team: 'a' }, t0 + 10, null), 'peer')
+  // One server resolves, the other repeats the alert once more and then resolves too
+  recorder.received([posted(12, 600, 100), posted(10, 200, 200), posted(10, 700, 201), posted(10, 202, 202), posted(202, 202, 260)])
+  recorder.received([posted(300, 800, 300), posted(300, 800, 801, { hasExpired: true })])
+  expect(await spans()).toEqual([
+    [10, 10, 202, 'resolved'],
+    [300, 300, 800, 'expired'],
+  ])
+})
+
+it('shows silences, acknowledgements and failures, and a tenant only what is its own', async () => {
+  const { clock, list, recorder, alertmanager, reader } = await setUp()
+  const alert = posted(0, hourMs, 0, { annotations: ['summary', '<b>|\n# [x](y)'] })
+  recorder.received((alertmanager.alerts = [alert]))
+  const other = posted(0, hourMs, 0, { identity: new AlertIdentity(['team', 'b']) })
+  for (const atMs of [1_000, 2_000])
+    recorder.notified([alert, other], t0, pageEvent(t0 + atMs, { outcome: 'failed', error: 'of b' }) as never)
+  await clock.advance(10_000)
+  const times = (fromMs, toMs, updatedMs = fromMs) => ({ startsAtMs: t0 + fromMs, endsAtMs: t0 + toMs, updatedAtMs: t0 + updatedMs })
+  const shared = { id: 's', matcherSets: [[equals('alertname', 'Down')]], createdBy: 'admin', comment: 'all teams' }
+  alertmanager.onChange({ ...shared, ...times(3_000, hourMs) })
+  alertmanager.onChange({ ...shared, ...times(3_000, 4_000, 4_000) })
+  alertmanager.onChange({ ...acknowledgementDraft(alert, { name: 'ann', note: 'on it', endsAtMs: 0 }), id: 'k', ...times(5_000, dayMs) })
+  const { id } = (await list()).find(({ labels }) => labels['team'] === 'a')
+  const textFor = async (team) => incidentMarkdown(await reader(team && new Scope([equals('team', team)])).get(id), utc, 'http://x')
+  expect(await textFor(null)).toBe(`# Down
+
+- Labels: {alertname="Down", team="a"}
+- State: firing
+- summary: \\<b\\>\\| \\# \\[x\\](y)
+- Link: <http://x>
+
+| Time | Event |
+| --- | --- |
+| 2026-03-10 12:00:00 UTC | Firing |
+| 2026-03-10 12:00:01 UTC | Failed to notify pager (webhook\\[0\\]) that it is firing: of b |
+| 2026-03-10 12:00:03 UTC | Silenced by admin until 2026-03-10 12:00:04 UTC: all teams |
+| 2026-03-10 12:00:04 UTC | A silence or acknowledgement ended |
+| 2026-03-10 12:00:05 UTC | Acknowledged by ann: on it |
+`)
+  expect(await textFor('a')).toBe((await textFor(null)).replace(/: of b| by admin|: all teams/g, ''))
+  await expect(textFor('b')).rejects.toMatchObject({ code: 'NOT_FOUND' })
+})
+
+it('filters, pages through equal starts, and counts nights in a time zone', async () => {
+  const { store, reader, clock } = await setUp()
+  for (let i = 0; i < 24; i++) {
+    const changes = { events: i % 2 === 0 ? [pageEvent(0)] : [], addedLabels: ['region', 'eu'] }
+    for (const alertname of ['Short', 'Long'])
+      store.put(incidentRecord({ alertname }, t0 + i * hourMs, t0 + i * hourMs + (alertname === 'Long' ? 5 : 4) * minuteMs, changes), 'own')
+  }
+  await clock.advance(dayMs)
+  const ids = []
+  for (let after = ''; after !== null;) {
+    const page = await reader().list(everything, 5, after)
+    ids.push(...page.incidents.map(({ id }) => id))
+    after = page.next
+  }
+  expect([ids.length, new Set(ids).size]).toEqual([48, 48])
+  const count = async (filter) => (await reader().list({ ...everything, ...filter }, 1, '')).total
+  expect(await count({ receiver: 'pager', selectors: [[equals('alertname', 'Long'), equals('region', 'eu')]] })).toBe(12)
+  expect(await count({ startMs: t0 + 4.5 * minuteMs, endMs: t0 + hourMs })).toBe(3)
+  // 12:00 to 14:00 UTC is 21:00 to 23:00 in Tokyo
+  const { rules } = await reader().summary({ ...everything, endMs: t0 + 2 * hourMs }, timeZone('Asia/Tokyo'))
+  expect(rules).toMatchObject([
+    { name: 'Long', incidents: 3, paged: 2, atNight: 2, pagedAtNight: 1, short: 0, firingMs: 15 * minuteMs },
+    { name: 'Short', short: 3, pagedShort: 2 },
+  ])
+})

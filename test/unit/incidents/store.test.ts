@@ -1,0 +1,191 @@
+// The store of incidents against a plain Map, its limits, and its exchange between nodes.
+import { expect, it } from 'vitest'
+import { encodeFrame, type IncidentRecord } from '../../../protocols/bus/incident-records.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { seededRng, type Rng } from '../../../src/base/rng.ts'
+import { eventsMax, mergeIncidents } from '../../../src/incidents/incident.ts'
+import { IncidentStore } from '../../../src/incidents/store.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { IncidentExchange } from '../../../src/server/incidents/exchange.ts'
+import { incidentRecord, pageEvent } from '../../support/incidents.ts'
+import { repetitions } from '../../support/long-tests.ts'
+
+const path = '/data/incidents/records'
+const dayMs = 86_400_000
+const newDisk = () => simulatedDisk(seededRng(1))
+
+async function open(clock, disk, options = {}) {
+  const store = new IncidentStore({ clock, disk, logger: silentLogger, path, retentionMs: 90 * dayMs, sizeMax: 1 << 30, ...options })
+  await store.load()
+  return store
+}
+
+const keyOf = ({ labels, startMs }: IncidentRecord) => `${labels.join()} ${startMs}`
+const contentOf = (store: IncidentStore) => new Map(store.index.entries().map((entry) => [keyOf(store.read(entry)), store.read(entry)]))
+const countOf = (store: IncidentStore, name: string) => store.index.entries().filter(({ traits }) => traits.name === name).length
+
+function drawFacts(rng: Rng, incidents: number): IncidentRecord {
+  const which = rng.below(incidents)
+  const reason = [null, 'resolved', 'expired', 'unknown', 'duplicate'][rng.below(5)]
+  return incidentRecord({ alertname: `A${which % 3}` }, which, null, {
+    source: rng.chance(0.5) ? 'rule' : 'posted',
+    firedMs: rng.chance(0.3) ? null : rng.below(50),
+    status: { version: rng.below(3), ruleKey: ['', 'x'][rng.below(2)], end: reason && { reason, atMs: rng.below(3) } },
+    details: { rank: rng.below(3), annotations: ['summary', 'ü'.repeat(rng.below(4) * 2_000)], generatorUrl: '', rule: null },
+    addedLabels: rng.chance(0.5) ? [] : ['region', `r${rng.below(2)}`],
+    events: Array.from({ length: rng.below(30) }, () => pageEvent(rng.below(150), { receiver: `r${rng.below(2)}` })),
+  })
+}
+
+it('facts give the same bytes in any order and grouping, however often they come', () => {
+  let shortened = 0
+  for (let seed = 0; seed < 40; seed++) {
+    const rng = seededRng(seed)
+    const facts = Array.from({ length: 2 + rng.below(14) }, () => drawFacts(rng, 1))
+    const expected = facts.reduce(mergeIncidents)
+    const pool = [...facts, ...facts.filter(() => rng.chance(0.5))]
+    const take = () => pool.splice(rng.below(pool.length), 1)[0]
+    while (pool.length > 1) pool.push(mergeIncidents(take(), take()))
+    expect(encodeFrame({ kind: 'incident', record: pool[0] })).toEqual(encodeFrame({ kind: 'incident', record: expected }))
+    const times = [...new Set(facts.flatMap(({ events }) => events.map((one) => JSON.stringify(one))))].map((one) => JSON.parse(one).atMs)
+    times.sort((a, b) => a - b)
+    const kept = times.length > eventsMax ? [...times.slice(0, eventsMax / 2), ...times.slice(-eventsMax / 2)] : times
+    expect([expected.events.map(({ atMs }) => atMs), expected.isShortened]).toEqual([kept, times.length > eventsMax])
+    shortened += Number(expected.isShortened)
+  }
+  expect(shortened).toBeGreaterThan(3)
+})
+
+it.each(Array.from({ length: repetitions(9) }, (_, i) => i))(
+  'holds what a Map does, over crashes and a full disk, seed %i',
+  async (seed) => {
+    const [rng, clock, disk] = [seededRng(seed), simulatedClock(1_000), simulatedDisk(seededRng(seed))]
+    const model = new Map<string, IncidentRecord>()
+    let store = await open(clock, disk)
+    let rewrites = 0
+    disk.onOperation = (operation) => void (rewrites += Number(operation === 'rename'))
+    for (let step = 0; step < 400; step++) {
+      const facts = drawFacts(rng, 30)
+      model.set(keyOf(facts), mergeIncidents(model.get(keyOf(facts)) ?? facts, facts))
+      store.put(facts, 'peer')
+      if (rng.chance(0.05)) disk.setFree(rng.chance(0.5) ? rng.below(20_000) : 2 ** 40)
+      if (rng.chance(0.5)) await clock.advance(rng.below(3_000))
+      if (!rng.chance(0.02)) continue
+      expect(contentOf(store)).toEqual(model)
+      disk.setFree(2 ** 40)
+      await clock.advance(601_000)
+      if (rng.chance(0.5)) await store.close()
+      disk.crash()
+      store = await open(clock, disk)
+    }
+    expect(contentOf(store)).toEqual(model)
+    expect(rewrites).toBeGreaterThan(0)
+  },
+)
+
+it('reads the files of several nodes one after the other, each with a torn end, and loses only the incident with a changed byte', async () => {
+  const clock = simulatedClock(1_000)
+  const fileWith = async (receiver: string) => {
+    const disk = newDisk()
+    const store = await open(clock, disk)
+    for (const alertname of ['Both', receiver])
+      store.put(incidentRecord({ alertname }, 1, 2, { events: [pageEvent(1, { receiver })] }), 'own')
+    await store.close()
+    return Buffer.concat([disk.read(path), disk.read(path).subarray(0, 30)])
+  }
+  const [disk, bytes] = [newDisk(), Buffer.concat([await fileWith('a'), await fileWith('b')])]
+  bytes[bytes.indexOf('"alertname","b"')] ^= 1
+  disk.makeDirectory('/data/incidents')
+  disk.write(path, bytes)
+  for (const damaged of [1, 0]) {
+    const store = await open(clock, disk)
+    expect(store.index.entries().map(({ traits }) => `${traits.name}: ${traits.receivers}`).sort()).toEqual(['Both: a,b', 'a: a']) // prettier-ignore
+    expect(store.counts.damaged).toBe(damaged)
+    await clock.advance(1)
+    await store.close()
+  }
+})
+
+it('does not replace a file that it cannot read for a while', async () => {
+  const [clock, disk] = [simulatedClock(1_000), newDisk()]
+  const first = await open(clock, disk)
+  first.put(incidentRecord({ alertname: 'A' }, 1, 2), 'own')
+  await first.close()
+  disk.failing = () => 'too many open files'
+  const opening = open(clock, disk)
+  await clock.advance(20_000)
+  disk.failing = null
+  await clock.advance(5_000)
+  expect((await opening).index.count).toBe(1)
+})
+
+it('a flapping rule loses its oldest incidents and no other rule any, also after a restart', async () => {
+  const [clock, disk, sizeMax] = [simulatedClock(100_000), newDisk(), 100_000]
+  const store = await open(clock, disk, { sizeMax })
+  for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare' }, i, i + 1), 'own')
+  store.put(incidentRecord({ alertname: 'Flapping', disk: 'still' }, 0, null), 'own')
+  for (let i = 100; i < 2_000; i++) store.put(incidentRecord({ alertname: 'Flapping' }, i, i + 1), 'own')
+  await store.close()
+  for (const { index } of [store, await open(clock, disk, { sizeMax })]) {
+    const starts = index.entries().filter(({ traits, endMs }) => traits.name === 'Flapping' && endMs !== null).map(({ startMs }) => startMs) // prettier-ignore
+    expect(starts).toEqual(Array.from(starts, (_, i) => 2_000 - starts.length + i))
+    expect([index.count - starts.length, index.size <= sizeMax, index.size > 0.9 * sizeMax]).toEqual([31, true, true])
+  }
+})
+
+it('neither ever new names nor active alerts of one tenant push out another', async () => {
+  const store = await open(simulatedClock(100_000), newDisk(), { sizeMax: 100_000 })
+  for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare', team: 'a' }, i, i + 1), 'own')
+  for (let i = 100; i < 1_000; i++) {
+    store.put(incidentRecord({ alertname: `Name${i}`, team: 'b' }, i, i + 1), 'own')
+    store.put(incidentRecord({ alertname: 'Flood', team: 'b', id: String(i) }, i, null), 'own')
+  }
+  store.put(incidentRecord({ alertname: 'Rare', team: 'a' }, 2_000, null), 'own')
+  expect([countOf(store, 'Rare'), store.index.size <= 100_000, store.floors.size, store.counts.dropped > 0]).toEqual([31, true, 1, true])
+})
+
+it('removes what has ended before the retention, and does not take it back', async () => {
+  const clock = simulatedClock(0)
+  const store = await open(clock, newDisk())
+  const records = [dayMs, 3 * dayMs, null].map((endMs, i) => incidentRecord({ alertname: 'A' }, i, endMs))
+  for (const record of records) store.put(record, 'own')
+  clock.jumpWall(92 * dayMs)
+  store.removeExpired()
+  store.put(records[0], 'peer')
+  expect(store.index.entries().map(({ startMs }) => startMs)).toEqual([1, 2])
+})
+
+it('a new node gets everything, equal nodes exchange only digests, and a node of release 0.4 gets nothing', async () => {
+  const clock = simulatedClock(100_000)
+  const nodes = [4, 4, 3].map((reads, number) => ({ number, reads, state: 'member', address: `http://${number}` }))
+  const handlers = []
+  const traffic = { bytes: 0, toOlder: 0 }
+  const join = (store: IncidentStore, number: number) => {
+    const membership = { number, table: { nodes, revision: 1 }, fence: null, isAlive: () => true, sinceHeartbeatMs: () => 0 }
+    const request = async (node: number, message) => {
+      traffic.toOlder += Number(node === 2)
+      const response = handlers[node](message)
+      for (const { data } of [...message.parts, ...response.parts]) traffic.bytes += data.length
+      return response
+    }
+    return new IncidentExchange(store, { membership, request, serve: (handler) => (handlers[number] = handler) } as never)
+  }
+  const stores = [await open(clock, newDisk(), { sizeMax: 3 << 20 }), await open(clock, newDisk(), { sizeMax: 3 << 20 })]
+  const details = { rank: 0, annotations: ['text', 'x'.repeat(3_000)], generatorUrl: '', rule: null }
+  // More than one response holds, and more than the store keeps
+  for (let i = 0; i < 1_200; i++) stores[0].put(incidentRecord({ alertname: 'Flapping' }, i, i + 1, { details }), 'own')
+  for (let i = 0; i < 300; i++)
+    stores[i % 2].put(incidentRecord({ alertname: 'Other', id: String(i % 75) }, 1, 2, { events: [pageEvent(i)] }), 'own')
+  stores[1].put(incidentRecord({ alertname: 'Flapping' }, 0, 1), 'own')
+  const exchanges = stores.map(join)
+  const run = async (seconds: number) => {
+    for (let i = 0; i < seconds; i++) await clock.advance(1_000).then(() => exchanges.forEach(({ peer }) => peer.poll()))
+  }
+  await run(3)
+  expect(contentOf(stores[1])).toEqual(contentOf(stores[0]))
+  expect([countOf(stores[1], 'Other'), countOf(stores[1], 'Flapping') > 700]).toEqual([75, true])
+  traffic.bytes = 0
+  await run(120)
+  expect([traffic.bytes > 0, traffic.bytes < 20_000, traffic.toOlder]).toEqual([true, true, 0])
+})
