@@ -1,7 +1,7 @@
 // The record of incidents of a real server with two tenants: over a restart, a crash and a restore, and from samples once it is gone.
 import { rmSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
-import { bearer, tokenLine } from '../support/access/guarded.ts'
+import { bearer, tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, Process, until } from '../support/processes.ts'
 import { node, program, ServerHome, type Server } from '../support/server.ts'
@@ -25,11 +25,12 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
       route: { receiver: 'pager', group_by: ['...'], group_wait: '0s', group_interval: '1s' },
       receivers: [{ name: 'pager', webhook_configs: [{ url: `http://${pager.address}/` }] }],
     }),
+    'client.yml': `authorization: { credentials: ${tokenOf('admin')} }`,
     'access.yml': JSON.stringify({
       scope_label: 'team',
-      tokens: ['shop', 'bank'].map(tokenLine),
+      tokens: ['admin', 'shop', 'bank'].map(tokenLine),
       grants: [
-        { anonymous: true, may: ['admin'] },
+        { tokens: ['admin'], may: ['admin'] },
         ...['shop', 'bank'].map((team) => ({ tokens: [team], may: ['read', 'write', 'silence'], scope: [team] })),
       ],
     }),
@@ -42,6 +43,7 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   })
   const [home, restored] = [new ServerHome({ config, files }), new ServerHome({ config, files })]
   const alertmanager = `127.0.0.1:${await freePort()}`
+  const login = `--http.config.file=${home.path}/client.yml`
   let server: Server
   const start = async (at: ServerHome) => {
     const ofAlertmanager = [`--alertmanager.config.file=${at.path}/alertmanager.yml`, `--alertmanager.web.listen-address=${alertmanager}`]
@@ -51,9 +53,9 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
     await Promise.all([server?.stop('SIGKILL'), exporter.stop(), pager.stop()])
     for (const one of [home, restored]) one.remove()
   })
-  const request = (path: string, team = '') => fetch(`${server.url}/api/promhive/incidents${path}`, { headers: team ? bearer(team) : {} })
-  const get = async (path: string, team = '') => (await (await request(path, team)).json()).data
-  const record = async (team = '') => Promise.all((await get('', team)).incidents.map(({ id }) => get(`/${id}`, team)))
+  const request = (path: string, team = 'admin') => fetch(`${server.url}/api/promhive/incidents${path}`, { headers: bearer(team) })
+  const get = async (path: string, team = 'admin') => (await (await request(path, team)).json()).data
+  const record = async (team = 'admin') => Promise.all((await get('', team)).incidents.map(({ id }) => get(`/${id}`, team)))
   const kindsOf = ({ timeline }) => timeline.map(({ kind, status }) => (status ? `${kind} ${status}` : kind)).join()
   const untilLatest = (team: string, kinds: string) =>
     until(`${team}: ${kinds}`, async () => (await record(team)).slice(0, 1).find((one) => kindsOf(one) === kinds), waitMs, 250)
@@ -85,7 +87,7 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   })
   broken.shop = 0
   await untilLatest('shop', whole)
-  await runTool('cluster', 'backup', restored.dataDirectory, `--url=${server.url}`)
+  await runTool('cluster', 'backup', restored.dataDirectory, `--url=${server.url}`, login)
   const before = await record()
   expect(before).toHaveLength(4)
 
@@ -97,7 +99,7 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   for (const path of [`/${ofBank.id}`, `/${ofBank.id}/markdown`]) expect((await request(path, 'shop')).status).toBe(404)
   for (const query of ['limit=1001', 'state=x', 'match[]={', 'after=x', 'start=2&end=1'])
     expect((await request(`?${query}`)).status).toBe(400)
-  const amtool = (...words: string[]) => runTool('amtool', `--alertmanager.url=http://${alertmanager}`, 'incident', ...words)
+  const amtool = (...words: string[]) => runTool('amtool', login, `--alertmanager.url=http://${alertmanager}`, 'incident', ...words)
   expect((await amtool('Broken', 'team=shop')).match(/Broken +resolved .* pager/g)).toHaveLength(2)
   expect(await amtool('summary')).toMatch(/Broken +3 +3/)
   expect(await amtool('show', ofBank.id)).toContain('Silenced by bo')
