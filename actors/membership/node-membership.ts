@@ -3,7 +3,6 @@
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
-import type { DiskReport } from '../../cluster/placement/disk-space.ts'
 import { withoutPartial } from '../../cluster/placement/plan-partial.ts'
 import { withWantedShards } from '../../cluster/placement/plan-splits.ts'
 import { planWork, workShares } from '../../cluster/placement/plan-work.ts'
@@ -18,6 +17,9 @@ import {
   type TableRow,
 } from '../../protocols/bus/cluster-table.ts'
 import { recordFormats } from '../../protocols/bus/older-members.ts'
+import type { DiskReport, Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
+import { subjects } from '../../protocols/bus/subjects.ts'
+import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
@@ -25,7 +27,6 @@ import { scopedBus } from './scoped-bus.ts'
 import {
   checkRoom,
   headBytesOf,
-  hereSubject,
   join,
   randomHex,
   reachedBy,
@@ -35,7 +36,7 @@ import {
   type ReachedBy,
 } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
-import { Liveness, type Heartbeat } from './liveness.ts'
+import { Liveness } from './liveness.ts'
 import { leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { Planner } from './planner.ts'
@@ -46,7 +47,6 @@ import { busyPollMs, heartbeatEveryMs, lostMs, partitionedMs, unresponsiveMs } f
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { currentHeartbeat, knowsOfJoin } from './older-nodes.ts'
 
-const heartbeatSubject = 'hive.beat'
 const changeDeadlineMs = 30_000
 /** How long the start of a new node waits for a heartbeat that admits it, so that its first writes are not refused. */
 const admissionWaitMs = 3_000
@@ -76,7 +76,7 @@ export class NodeMembership implements Membership {
   readonly #endings: (() => void)[]
   readonly #skewed = new Set<number>()
   readonly #unresponsive = new Set<number>()
-  /** When this node first saw each node in the table, and not as one that has left. */
+  /** By node: since when this node has seen it in the table in a state other than `left`. */
   readonly #listedMs = new Map<NodeId, number>()
   /** Until its storage is open, this node cannot know which nodes have foreign blocks. */
   #isNeeded = (node: NodeId): boolean => this.isAlive(node)
@@ -109,7 +109,6 @@ export class NodeMembership implements Membership {
     this.#directory = options.directory
     this.#joinedRevision = this.table.revision
     this.bus = scopedBus(deps.bus, scopeOf(this.table))
-    localTable.refusal = () => this.fence?.why ?? null
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
     this.#assigner = new WorkAssigner(this, {
       bus: this.bus,
@@ -129,8 +128,8 @@ export class NodeMembership implements Membership {
       isNeeded: (node) => this.#isNeeded(node),
     })
     this.#endings = [
-      this.bus.subscribe(heartbeatSubject, ({ body }) => this.#hear(currentHeartbeat(body))),
-      deps.bus.subscribe(hereSubject, (_, reply) => reply.send({ body: null })),
+      subscribe(this.bus, subjects.heartbeat, (sent) => this.#hear(currentHeartbeat(sent))),
+      serve(deps.bus, subjects.anyMember, () => null),
       localTable.onChange(() => this.#changed()),
       () => this.#assigner.stop(),
     ]
@@ -165,7 +164,9 @@ export class NodeMembership implements Membership {
     return this.#life.hasTag('admitted')
   }
 
-  /** The new epoch is above the time in seconds and above all known epochs. It is written to the table as soon as NATS is available. */
+  /**
+   * The new epoch exceeds the current Unix time in seconds and all known epochs. It is written to the table as soon as NATS is available.
+   */
   incarnate(newest: number, hasEnded: boolean): number {
     const { disk, clock, random } = this.#deps
     const claimed = nodeOf(this.table, this.number)?.incarnation?.epoch ?? 0
@@ -190,7 +191,7 @@ export class NodeMembership implements Membership {
   #supersede(epoch: number): void {
     if (this.fence !== null) return
     try {
-      // The next start on this directory must outrank that incarnation, whatever the clock says.
+      // The next start on this directory must get a higher epoch than the superseding process, whatever the clock says.
       writeEpoch(this.#deps.disk, this.#directory, epoch)
     } catch (thrown) {
       this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot store the epoch of this node')
@@ -201,6 +202,7 @@ export class NodeMembership implements Membership {
   #fence(kind: Fence, why: string): void {
     if (!this.#life.send({ type: kind })) return
     this.fence = { kind, why }
+    this.#localTable.fence(why)
     this.#deps.logger.error({ node: this.number }, `This process takes no more writes: ${why}`)
     this.#assigner.assign()
     for (const handler of this.#handlers) handler()
@@ -422,7 +424,7 @@ export class NodeMembership implements Membership {
   #sendHeartbeat(): void {
     if (this.fence !== null) return
     const disk = this.#diskReport()
-    const heartbeat: Heartbeat = {
+    const heartbeat: Heartbeat & SentHeartbeat = {
       ...this.clocks.read(),
       ...this.#assigner.report(),
       ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
@@ -431,7 +433,7 @@ export class NodeMembership implements Membership {
       firsts: this.#ledShards,
       revision: this.table.revision,
     }
-    this.bus.publish(heartbeatSubject, { body: heartbeat })
+    publish(this.bus, subjects.heartbeat, heartbeat)
   }
 
   #hear(heartbeat: Heartbeat): void {
@@ -439,7 +441,7 @@ export class NodeMembership implements Membership {
     if (this.#localTable.isMissing) return this.#lost.hear(heartbeat.number)
     const { number, epoch } = heartbeat
     if (number === this.number) this.noteEpoch(epoch ?? 0)
-    // A superseded process that has not noticed yet says nothing about its node.
+    // Ignore heartbeats of a superseded process: they do not show that the node's current process is alive.
     if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
     this.#assigner.hear(heartbeat)
     if (this.#life.state === 'joining' && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))
@@ -484,7 +486,7 @@ export class NodeMembership implements Membership {
     if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#sendHeartbeat()
   }
 
-  /** Logs which nodes have stopped or resumed sending heartbeats. A partitioned node cannot know this. */
+  /** Logs which nodes have stopped or resumed sending heartbeats. Does nothing on a partitioned node, which receives no heartbeats. */
   #logUnresponsive(): void {
     if (this.isPartitioned) return
     const nowMs = this.#deps.clock.monotonicMs()

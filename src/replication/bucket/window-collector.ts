@@ -7,6 +7,7 @@ import { largest, smallest } from '../../base/extremes.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import type { FileTransfer, WindowRequest } from '../../../protocols/bus/peer-message.ts'
+import { operationRequest } from '../peers/operation-request.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { requestDeadlineMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { ReplicaFetcher } from '../replicas/replica-fetcher.ts'
@@ -25,8 +26,8 @@ export type WindowCollectorDependencies = Readonly<{
 }>
 
 /**
- * Collects the window's blocks in `directory`, which is emptied first. Returns their paths relative to it; [] if the hive has no samples in
- * this window.
+ * Collects the window's blocks in `directory`, which is emptied first. Returns their paths relative to `directory`; [] if the hive has no
+ * samples in this window.
  * @throws PromhiveError UNAVAILABLE if the window could be incomplete: no live node has all samples of a shard, or a live node still has
  * spooled records or fails the request.
  */
@@ -48,7 +49,7 @@ export async function collectWindow(
       if (shards.length > 0) own.take(transfer.copy, target)
       files = transfer.files
     } else {
-      const transfer = (await peers.request(node, request, transferDeadlineMs)) as FileTransfer
+      const transfer = await peers.request(node, request, transferDeadlineMs)
       try {
         await fetcher.fetchGiven(node, transfer, target)
       } finally {
@@ -69,19 +70,12 @@ export async function collectedBlocks({
   peers,
   own,
 }: Pick<WindowCollectorDependencies, 'membership' | 'peers' | 'own'>): Promise<BlockLists> {
-  const about = { total: membership.table.rows.length, isLookedUp: true, isPatient: false }
+  const about = { total: membership.table.rows.length, isLookedUp: true, isLastAttempt: false }
   const done = new Cancel()
   const lists = Array.from(sharesOf(membership, Infinity), async ([node, shards]) => {
     if (shards.length === 0) return []
-    const request = {
-      kind: 'ask',
-      operation: operations.blocks.name,
-      question: null,
-      shards,
-      offsets: shards.map(() => 0),
-      ...about,
-    } as const
-    return (await (node === membership.number ? own.respond(request, done) : peers.request(node, request, requestDeadlineMs))) as BlockLists
+    const request = operationRequest(operations.blocks, null, { shards, offsets: shards.map(() => 0), ...about })
+    return node === membership.number ? own.respond(request, done) : peers.request(node, request, requestDeadlineMs)
   })
   return (await Promise.all(lists).finally(() => done.cancel())).flat()
 }
@@ -97,9 +91,9 @@ function mostFreeBytes(membership: WindowCollectorDependencies['membership'], no
 }
 
 /**
- * Chooses a node for each shard, this one unless another has far more disk space, and returns the shards of each node. All other live
- * nodes get an empty list. They are asked too, because a node fails the request while it has spooled records, which may have samples of
- * the window.
+ * Chooses a node for each shard, and returns the shards of each node. This node is preferred, unless another has far more disk space. The
+ * remaining live nodes get an empty list, and a request too, because a node fails the request while it has spooled records, which may have
+ * samples of the window.
  */
 function sharesOf(membership: WindowCollectorDependencies['membership'], startMs: number): ReadonlyMap<number, number[]> {
   const { number: own, table } = membership

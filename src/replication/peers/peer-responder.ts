@@ -1,7 +1,7 @@
 // Handles HTTP requests from other nodes (protocols/bus/peer-message.ts). Most are passed on to other parts of the node, but file transfers
 // are served here. A transfer is a directory under ‹data›/promhive/outgoing with hard links to a replica's files, or with a block to
-// upload. The other node gets its id and list of files, reads the files in pieces, and then releases the transfer, which removes the
-// directory.
+// upload. The other node gets the transfer's id and list of files, reads the files in pieces, and then releases the transfer, which removes
+// the directory.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { every, type Clock } from '../../ports/clock.ts'
@@ -12,13 +12,13 @@ import type {
   CopiedFile,
   ExtractResponse,
   FileTransfer,
+  OperationRequest,
   PeerRequest,
   PushgatewayRequest,
   ShardTransfer,
   WindowRequest,
 } from '../../../protocols/bus/peer-message.ts'
 import { randomHex } from '../../../actors/membership/joining.ts'
-import type { Base } from '../../storage/shared/announced.ts'
 import { operations, type Operation } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { addHints } from '../spooling/hint-sender.ts'
@@ -35,6 +35,7 @@ import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
+import type { Base, PeerResponse } from '../../../protocols/bus/peer-responses.ts'
 
 export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers
@@ -48,8 +49,8 @@ export type PeerResponderDependencies = Readonly<{
   random: Random
   dataDirectory: string
   /** Runs a hive-wide admin command on this node. */
-  obey: (order: AdminOrder) => Promise<unknown>
-  pushgateway: (request: PushgatewayRequest) => Promise<unknown>
+  obey: (order: AdminOrder) => Promise<PeerResponse<AdminOrder>>
+  pushgateway: (request: PushgatewayRequest) => Promise<PeerResponse<PushgatewayRequest>>
   /** For remote write on another node: this node's newest base (the announcements up to an offset) below `before`; null if it has none. */
   baseOf: (shard: ShardId, before: Offset) => Base | null
   /** For remote write on another node: the encoded positions up to which a shard was sent; null if they are unknown here. */
@@ -60,11 +61,14 @@ export type PeerResponderDependencies = Readonly<{
   bring: (files: readonly CopiedFile[], from: number) => Promise<void>
 }>
 
+/** Gossip is handled elsewhere, because it must work before the storage is open. */
+type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' }>
+
 /** An open transfer. `names`: the files that may be read. `usedMs`: when it was created or last read; Infinity if it never expires. */
 type Given = { readonly directory: string; readonly names: ReadonlySet<string>; usedMs: number }
 
 /** Operations that other nodes may request. */
-const askable = new Map<string, Operation<unknown, unknown>>(
+export const peerOperations = new Map<string, Operation<unknown, unknown>>(
   [
     operations.runLeaves, operations.labelNames, operations.labelValues, operations.series, operations.latest, operations.lastFloats,
     operations.samples, operations.chunks, operations.exemplars, operations.status, operations.cardinality, operations.blocks, operations.lacking, operations.cleanTombstones,
@@ -102,7 +106,8 @@ export class PeerResponder {
   }
 
   /** @param gone fires when the response has been sent, or the requesting node has disconnected. */
-  async respond(request: PeerRequest, gone: Cancellation): Promise<unknown> {
+  respond<Request extends StorageRequest>(request: Request, gone: Cancellation): Promise<PeerResponse<Request>>
+  async respond(request: StorageRequest, gone: Cancellation): Promise<PeerResponse<StorageRequest>> {
     switch (request.kind) {
       case 'ask':
         return this.#runOperation(request, gone)
@@ -147,9 +152,9 @@ export class PeerResponder {
   }
 
   /** Runs an operation within this node's query memory. `signal` must also fire once the response is sent, to release that memory. */
-  #runOperation(request: Extract<PeerRequest, { kind: 'ask' }>, signal: Cancellation): Promise<unknown> {
+  #runOperation(request: OperationRequest, signal: Cancellation): Promise<unknown[]> {
     const { own, workers, clock } = this.#deps
-    const operation = askable.get(request.operation)
+    const operation = peerOperations.get(request.operation)
     if (operation === undefined) throw new PromhiveError('BAD_REQUEST', `no node answers ${request.operation}`)
     const { isOfRule, arrivedMs } = request.query ?? { isOfRule: false, arrivedMs: clock.nowMs() }
     const priority = isOfRule ? priorities.rule : priorities.client
@@ -160,8 +165,9 @@ export class PeerResponder {
       timeoutMs: memoryWaitMs,
       advice: 'select fewer series, use a larger step or a shorter range',
     }
+    const options = { ...request, isLastAttempt: request.isPatient }
     return workers.queryMemory.run(demand, async (reservation) => {
-      const responses = await reservation.handOver(() => own.request(operation, request.question, request, reservation))
+      const responses = await reservation.handOver(() => own.request(operation, request.question, options, reservation))
       // Reserve three times the size: for the responses, for their encoded message, and for the buffers that the encoder outgrows.
       const bytes = copiedBytes(responses)
       reservation.reserve(3 * bytes)
@@ -181,25 +187,25 @@ export class PeerResponder {
   }
 
   /**
-   * Writes the samples of some shards in a time window as blocks, and offers these as a transfer to the node that uploads to the bucket.
-   * Fails while this node has spooled records, because the window might lack their samples.
+   * Writes the samples of some shards in a time window as blocks, and offers the blocks as a transfer to the node that uploads to the
+   * bucket. Fails while this node has spooled records, because the window might lack their samples.
    */
   window({ shards, total, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
     const { own, disk, recordsSpooled } = this.#deps
     if (recordsSpooled() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
-    // Without a directory, because the disk may be full
+    // An empty transfer gets no directory, because the disk may be full
     if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
     return this.#newTransfer(async (directory) => {
-      const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isPatient: false }
+      const about = { shards, total, offsets: shards.map(() => 0), isLookedUp: true, isLastAttempt: false }
       await own.request(operations.writeWindow, { directory, startMs, endMs }, about)
       return transferredFiles(disk, directory)
     })
   }
 
-  /** Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks them. */
+  /** Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks the samples. */
   async extract({ shard, total, offset, span, key }: ExtractRequest): Promise<ExtractResponse> {
     const { own, workers, disk, membership } = this.#deps
-    const caughtUp = { isLookedUp: true, isPatient: false }
+    const caughtUp = { isLookedUp: true, isLastAttempt: false }
     let lacking: readonly TimeSpan[] = []
     const transfer = await this.#newTransfer(async (directory) => {
       const extraction = { shard, modulus: modulusOf(shard, total), span, directory }

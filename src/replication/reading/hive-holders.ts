@@ -24,7 +24,9 @@ import { absentPeerMs, longDeadlineMs, partitionedMs, settledMs, viewDeadlineMs 
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { QueryLosses } from '../repair/query-losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
-import type { ReadIndex, ShardProgress } from '../../storage/shared/isolation.ts'
+import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
+import { operationRequest } from '../peers/operation-request.ts'
+import type { ReadIndex } from '../../storage/shared/isolation.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
 import { ReplicaChoice } from './replica-choice.ts'
@@ -47,7 +49,7 @@ export interface OwnReplicas {
   view(shards: readonly ShardId[], revision: number): Promise<PeerView>
 }
 
-/** The delay before the poll for the last attempt. Most broken connections are restored within it. */
+/** The delay before the poll for the last attempt. Most broken connections are restored within this time. */
 const againMs = 250
 /** The timeout for polling a node that was recently unreachable. It must exceed `replyMs`, the time that the node may wait for NATS. */
 const pollUnresponsiveMs = 1_300
@@ -55,10 +57,13 @@ const pollUnresponsiveMs = 1_300
 const probeMs = 500
 /** How often the nodes of an unavailable shard are pinged, and how often an unreachable node is polled again. */
 const pingEveryMs = 5_000
-/** How long a query waits for those pings. It is short, because a request to a dead host takes seconds to fail. */
+/**
+ * How long a query waits for the pings of an unavailable shard's nodes. The wait is short, because a request to a dead host takes seconds
+ * to fail.
+ */
 const pingWaitMs = 250
 
-/** The shards to request from one node. `isOptional`: for some of them, it was preferred to a leader that could have responded. */
+/** The shards to request from one node. `isOptional`: for some shards, the node was preferred to a leader that could have responded. */
 type Share = {
   readonly node: NodeId
   readonly shards: ShardId[]
@@ -75,10 +80,10 @@ type View = Readonly<{
   partitioned: ReadonlySet<number>
   /** Shards for which NATS has confirmed the end of the log. */
   sure: ReadonlySet<number>
-  /** Shards whose log NATS has lost. Another replica may have more records, even one that the table no longer lists. */
+  /** Shards whose log NATS has lost. Another replica may have more records, even a replica that the table no longer lists. */
   lost: ReadonlySet<number>
   /**
-   * Shards whose last records may be known to no node. Their writer and the node that acked them may both have crashed, and have not
+   * Shards whose last records may be known to no node. The records' writer and the node that acked them may both have crashed, and have not
    * reached NATS since to learn where the log ends.
    */
   forgotten: ReadonlySet<number>
@@ -102,10 +107,11 @@ export class HiveHolders implements SeriesHolders {
   /** By shard: its leader, and when that node became the leader. */
   readonly #leaders: { node: NodeId; sinceMs: number }[] = []
   /**
-   * By shard: the in-sync replicas, and the wall time when one was last removed. The removed one may have had records that the rest lack.
+   * By shard: the in-sync replicas, and the wall time when one was last removed. The removed replica may have had records that the rest
+   * lack.
    */
   readonly #replicas: Readonly<{ ready: readonly NodeId[]; droppedMs: number }>[] = []
-  /** By node: until when queries avoid it, because a request could not reach it. */
+  /** By node: until when queries avoid the node after a request has failed to reach it. */
   readonly #unresponsiveUntilMs = new Map<number, number>()
   /** By node: when a poll for its view last failed. */
   readonly #polledMs = new Map<number, number>()
@@ -115,7 +121,7 @@ export class HiveHolders implements SeriesHolders {
    */
   readonly #lost = new Set<number>()
   readonly #choice: ReplicaChoice
-  /** Only leaders are read for a while after a follower has failed, because it fails every time while NATS does not respond. */
+  /** Only leaders are read for a while after a follower has failed, because followers keep failing while NATS does not respond. */
   #leadersOnlyUntilMs = -Infinity
   #pingedMs = -Infinity
   #probedMs = -Infinity
@@ -147,8 +153,8 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * Runs a storage operation on one replica of each shard. Without `gaps`, a shard that cannot be read throws UNAVAILABLE. With `gaps`, it
-   * is noted there, and the call throws only if nothing can be read or this process is fenced.
+   * Runs a storage operation on one replica of each shard. Without `gaps`, a shard that cannot be read throws UNAVAILABLE. With `gaps`,
+   * such a shard is noted as a gap, and the call throws only if nothing can be read or this process is fenced.
    */
   async requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps, index?: ReadIndex): Promise<A[]> {
     const responses: A[] = []
@@ -238,8 +244,8 @@ export class HiveHolders implements SeriesHolders {
     }
     followSplits()
     if (gaps !== undefined && lost.length > 0) appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
-    // A fenced process must not answer: a newer incarnation of its node may have samples that it lacks. No poll would reveal them, because
-    // both have the same node number.
+    // A fenced process must not answer: a newer incarnation of its node may have more samples. No poll would reveal those samples, because
+    // both processes have the same node number.
     if (this.#membership.fence !== null) throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
     if (responses.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
     return responses
@@ -276,8 +282,8 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * After a shard's log was lost and replaced, some nodes may owe it samples: they have them, but have yet to append them to the new log.
-   * Adds a gap if that affects the query's range. Returns whether the query must skip the shard, because it needs the whole range.
+   * After a shard's log was lost and replaced, some nodes may have samples that they have yet to append to the new log. Adds a gap if such
+   * samples may lie in the query's range. Returns whether the shard must be skipped, because the query needs the whole range.
    */
   #isOwed(shard: ShardId, gaps: Gaps): boolean {
     const untilMs = owedUntilMs(this.#membership, shard)
@@ -363,17 +369,12 @@ export class HiveHolders implements SeriesHolders {
       offsets,
       isLookedUp,
       isIndexed: index !== undefined,
-      isPatient: view !== null,
+      isLastAttempt: view !== null,
       isPartial: partial !== undefined,
       ...(accepted !== undefined && { accepted }),
     }
     if (node === this.#membership.number) return this.#own.request(operation, request, about, signal)
-    return this.#peers.request(
-      node,
-      { kind: 'ask', operation: operation.name, question: request, ...about },
-      longDeadlineMs,
-      signal,
-    ) as Promise<A[]>
+    return this.#peers.request(node, operationRequest(operation, request, about), longDeadlineMs, signal)
   }
 
   /** Polls all reachable nodes and merges their views, because this node may have missed table changes and new records. */
@@ -391,7 +392,7 @@ export class HiveHolders implements SeriesHolders {
       const request = { kind: 'look', shards, revision: table.revision } as const
       const own = node === number
       const deadlineMs = this.#isReached(node) ? viewDeadlineMs : pollUnresponsiveMs
-      const known = await (own ? this.#own.view(shards, table.revision) : this.#peers.request(node, request, deadlineMs)).catch(
+      const view = await (own ? this.#own.view(shards, table.revision) : this.#peers.request(node, request, deadlineMs)).catch(
         (thrown: unknown) => {
           this.#polledMs.set(node, this.#clock.monotonicMs())
           throw thrown
@@ -399,7 +400,6 @@ export class HiveHolders implements SeriesHolders {
       )
       this.#unresponsiveUntilMs.delete(node)
       reached.add(node)
-      const view = known as PeerView
       if (view.isCutOff) partitioned.add(node)
       appendAll(spooled, view.kept)
       shards.forEach((shard, i) => {
@@ -455,7 +455,7 @@ export class HiveHolders implements SeriesHolders {
       if (after.length === 0 || !reached.has(node)) return [node, all]
       const response =
         node === number ? this.#own.lacks(after) : this.#peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
-      return [node, (await response.catch(() => all)) as number[]]
+      return [node, await response.catch(() => all)]
     }
     return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
   }
@@ -552,8 +552,8 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * Whether the planner may soon replace `node` as the shard's leader, because replicas are moving. If the leader were partitioned just
-   * then, it would not learn of the change, and would answer without the records that its successor acks.
+   * Whether the planner may soon replace `node` as the shard's leader, because replicas are moving. If the leader were partitioned at that
+   * moment, it would not learn of the change, and would answer without the records that its successor acks.
    */
   #mayMove(shard: ShardId, node: NodeId): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table

@@ -1,7 +1,8 @@
 // Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the replica has applied
 // every record that the query must see: up to the offset that the caller names and, if the replica may lack acked records, up to the end of
-// the log, which it fetches from NATS. If it cannot ensure that, it throws UNAVAILABLE, and the caller (hive-holders.ts) tries another
-// replica. When all have failed, the caller makes a last attempt (`isPatient`), which waits longer and is served even without NATS.
+// the log, which it fetches from NATS. If the replica cannot catch up, the responder throws UNAVAILABLE, and the caller (hive-holders.ts)
+// tries another replica. When all replicas have failed, the caller makes a last attempt (`isLastAttempt`), which waits longer and is served
+// even without NATS.
 //
 // The public methods are described at `OwnReplicas` in hive-holders.ts.
 import { encodeTable, firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
@@ -22,7 +23,7 @@ import { busyPollMs, replyMs, settledMs } from '../../../actors/membership/timer
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { affecting, refuseLosses, spansOf } from '../../storage/shared/losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
-import type { ShardProgress } from '../../storage/shared/isolation.ts'
+import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
 
 export type ReplicaResponderDependencies = Readonly<{
   replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf'>
@@ -37,8 +38,8 @@ export type ReplicaResponderDependencies = Readonly<{
 
 /** How long a query waits for a replica to apply records or to finish a split. */
 const appliedWaitMs = 2_000
-/** The same wait in the caller's last attempt, unless this node is partitioned. */
-const patientWaitMs = 10_000
+/** Replaces `appliedWaitMs` in the caller's last attempt, unless this node is partitioned. */
+const lastAttemptWaitMs = 10_000
 /** If a replica lags the known end of its log by more records than this, a query waits for it to catch up, except in the last attempt. */
 const behindMax = 20
 const appliedPollMs = 5
@@ -51,11 +52,11 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   get quietMs(): number {
-    return this.#deps.hiveLog.unsureMs
+    return this.#deps.hiveLog.status.unsureMs
   }
 
   probe(): Promise<void> {
-    return this.#deps.hiveLog.refresh(0).then(
+    return this.#deps.hiveLog.status.refresh(0).then(
       () => {},
       () => {},
     )
@@ -66,18 +67,19 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   written(shard: ShardId): Offset {
-    return this.#deps.hiveLog.written(shard)
+    return this.#deps.hiveLog.writer(shard).written
   }
 
   progress(): ShardProgress | null {
     const { membership, replicas, workers, hiveLog } = this.#deps
     const { table, number, isPartitioned, fence } = membership
     const shards = [...table.rows.keys()]
-    if (isPartitioned || fence !== null || shards.some((shard) => hiveLog.hasHints(shard) || replicas.isSplitting(shard))) return null
+    if (isPartitioned || fence !== null || shards.some((shard) => hiveLog.writer(shard).hasHints || replicas.isSplitting(shard)))
+      return null
     const isSteady = (shard: ShardId): boolean => replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
     const led = shards.filter((shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLack(shard))
     const offsets = shards.map((shard) => this.written(shard))
-    // A restarted worker may have yet to apply again what it has acknowledged, so the known end of the log counts too
+    // A restarted worker may still be replaying records that were already acknowledged, so the known end of the log counts too
     for (const shard of led) offsets[shard] = Math.max(offsets[shard]!, workers.receivedTo(shard), hiveLog.end(shard))
     return { revision: table.revision, offsets, led }
   }
@@ -85,18 +87,18 @@ export class ReplicaResponder implements OwnReplicas {
   async request<Q, A>(
     operation: Operation<Q, A>,
     request: Q,
-    { shards, total, offsets, isLookedUp, isPatient, isIndexed = false, isPartial = false, accepted = [] }: ReadOptions,
+    { shards, total, offsets, isLookedUp, isLastAttempt, isIndexed = false, isPartial = false, accepted = [] }: ReadOptions,
     signal?: Cancellation,
   ): Promise<A[]> {
     const { replicas, workers, membership, log } = this.#deps
     const { isPartitioned } = membership
     // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
-    if (isPartitioned && !isPatient) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
+    if (isPartitioned && !isLastAttempt) throw new PromhiveError('UNAVAILABLE', 'this node is partitioned from NATS')
     const isSplitting = (): boolean => shards.some((shard) => replicas.isSplitting(shard))
     const isSwitching = (): boolean => shards.some((shard) => replicas.isSwitching(shard))
-    const waitMs = isPatient && !isPartitioned ? patientWaitMs : appliedWaitMs
+    const waitMs = isLastAttempt && !isPartitioned ? lastAttemptWaitMs : appliedWaitMs
     if (isSplitting()) await this.#waitWhile(isSplitting, waitMs)
-    if (isPatient && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
+    if (isLastAttempt && !isPartitioned && isSwitching()) await this.#waitWhile(isSwitching, appliedWaitMs)
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.sendDeferred(shards)
@@ -107,12 +109,12 @@ export class ReplicaResponder implements OwnReplicas {
         if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, { shard })
         // The log was lost, and this node has yet to find where the replica continues. Other nodes may already write to a new log.
-        if (!isPatient && !workers.isFollowing(shard))
+        if (!isLastAttempt && !workers.isFollowing(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
         const end = log.end(shard)
-        const isBehind = !isPatient && end - received[i]! > behindMax
-        const needsEnd = isLookedUp || (!isPatient && !isIndexed && this.#mayLack(shard))
-        const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isPatient) : 0, isBehind ? end : 0)
+        const isBehind = !isLastAttempt && end - received[i]! > behindMax
+        const needsEnd = isLookedUp || (!isLastAttempt && !isIndexed && this.#mayLack(shard))
+        const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isLastAttempt) : 0, isBehind ? end : 0)
         await this.#untilApplied(shard, offset, waitMs)
       }),
     )
@@ -127,7 +129,7 @@ export class ReplicaResponder implements OwnReplicas {
     if (moved !== undefined)
       throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
     // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with another modulus has other
-    // series, because of a split. The caller learns of the split from the table, and then asks for both parent and child.
+    // series, because of a split. The caller learns of the split from the table, and then requests both parent and child.
     const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
     if (split !== undefined) {
       await this.#waitWhile(isSplitting, waitMs)
@@ -152,10 +154,10 @@ export class ReplicaResponder implements OwnReplicas {
     const spooled = await hiveLog.newestSpooled(shards)
     const ends = shards.map(async (shard) => {
       const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
-      const applied = { end: Math.max(this.written(shard), received, hiveLog.confirmed.firstEnd(shard) ?? 0), isSure: false }
+      const applied = { end: Math.max(this.written(shard), received, hiveLog.status.confirmed.firstEnd(shard) ?? 0), isSure: false }
       if (isPartitioned) return applied
       const confirm = async (): Promise<typeof applied> => {
-        const end = await hiveLog.endOf(shard)
+        const end = await hiveLog.status.endOf(shard)
         // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So trust the end only if
         // it reaches all offsets known here, and the log exists.
         const row = table.rows[shard]
@@ -172,12 +174,12 @@ export class ReplicaResponder implements OwnReplicas {
       ends: found.map(({ end }) => end),
       ...(here !== undefined && { here }),
       places: shards.map((shard) => workers.positionOf(shard)),
-      applied: shards.map((shard) => hiveLog.discardedTo(shard)),
-      acked: shards.map((shard) => hiveLog.ackedTo(shard)),
+      applied: shards.map((shard) => hiveLog.writer(shard).discardedTo),
+      acked: shards.map((shard) => hiveLog.writer(shard).ackedTo),
       isSure: found.map(({ isSure }) => isSure),
       isLost: shards.map((shard) => !workers.isFollowing(shard)),
-      isForgotten: shards.map((shard) => hasCrashed && hiveLog.confirmed.firstEnd(shard) === undefined),
-      completeMs: shards.map((shard) => Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.confirmed.completeMs(shard))),
+      isForgotten: shards.map((shard) => hasCrashed && hiveLog.status.confirmed.firstEnd(shard) === undefined),
+      completeMs: shards.map((shard) => Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.status.confirmed.completeMs(shard))),
       kept: spooled,
       table: table.revision > revision ? encodeTable(table) : null,
     }
@@ -194,17 +196,17 @@ export class ReplicaResponder implements OwnReplicas {
     // `presentMs` is the time since another node can last have led the shard: since its heartbeat last claimed that, or since this node's
     // last partition, in which it would have missed such a claim. Only a pause in both the responses from NATS and the heartbeats counts as
     // a partition. A pause in the responses alone means that there were few writes, and one in the heartbeats alone that a peer was down.
-    const presentMs = Math.min(Math.max(hiveLog.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
-    return hiveLog.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
+    const presentMs = Math.min(Math.max(hiveLog.status.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
+    return hiveLog.status.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }
 
-  /** Fetches the end of a shard's log. If that fails, it throws so that another replica is tried, or returns 0 in the last attempt. */
-  async #endOf(shard: ShardId, isPatient: boolean): Promise<number> {
+  /** Fetches the end of a shard's log. On failure, throws so that another replica is tried, or returns 0 in the last attempt. */
+  async #endOf(shard: ShardId, isLastAttempt: boolean): Promise<number> {
     const { hiveLog } = this.#deps
     try {
-      return await hiveLog.endOf(shard)
+      return await hiveLog.status.endOf(shard)
     } catch (thrown) {
-      if (!isPatient) throw thrown
+      if (!isLastAttempt) throw thrown
       return 0
     }
   }

@@ -1,8 +1,8 @@
 // Makes this node's writer follow the splits of shards. A split takes effect at a marker in the parent's log (shard-splitter.ts), but the
-// writer learns of it only later, from the table. Until then it still appends the child's series to the parent's log, where the parent's
-// replicas ignore them. So when the table lists a child, the writer sends all unacked records of the parent to the child too.
+// writer learns of the split only later, from the table. Until then the writer still appends the child's series to the parent's log, where
+// the parent's replicas ignore them. So when the table lists a child, the writer sends all unacked records of the parent to the child too.
 //
-// An ack lets the writer discard a record, so it is held back while the child may still need that record:
+// An ack lets the writer discard a record, so the ack is held back while the child may still need that record:
 //   - if the ack shows a split that the writer has not followed yet. Each ack carries the modulus of the replica that sent it.
 //   - while the parent's spooled records are being copied to a child (spool-split.ts).
 import { firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
@@ -16,7 +16,7 @@ import type { OnApplied } from '../writing/record-acks.ts'
 export type SplitWriterDependencies = Readonly<{
   membership: Pick<Membership, 'table'>
   appender: Pick<LogAppender, 'shards' | 'split' | 'applied'>
-  hiveLog: Pick<HiveLog, 'use' | 'split' | 'applied'>
+  hiveLog: Pick<HiveLog, 'writer'>
 }>
 
 export class SplitWriter {
@@ -38,16 +38,17 @@ export class SplitWriter {
     const { membership, appender, hiveLog } = this.#deps
     while (appender.shards < membership.table.rows.length) {
       const child = appender.shards
-      hiveLog.use(child, logOf(membership.table.rows[child]!))
+      hiveLog.writer(child).setLogStart(logOf(membership.table.rows[child]!))
       this.#passOn(child, appender.split())
     }
     this.#release()
   }
 
-  /** Copies the parent's records to a child. The appender itself sends the child those from `beforeSequence` on. */
+  /** Copies the parent's records to a child. The appender itself sends the child the records from `beforeSequence` on. */
   #passOn(child: ShardId, beforeSequence: number): void {
     const parent = parentOf(child)
-    const copied = this.#deps.hiveLog.split(parent, child, beforeSequence)
+    const { hiveLog } = this.#deps
+    const copied = hiveLog.writer(parent).passOn(hiveLog.writer(child), beforeSequence)
     if (copied === null) return
     this.#copying[parent] = (this.#copying[parent] ?? 0) + 1
     void copied.then(() => {
@@ -62,7 +63,7 @@ export class SplitWriter {
     const [shard, offset, refusals, isPartial, modulus] = ack
     const isKnown = shard < appender.shards && modulus <= modulusOf(shard, appender.shards)
     if (!isKnown || this.#copying[shard]! > 0) return void this.#held.push(ack)
-    hiveLog.applied(shard, offset)
+    hiveLog.writer(shard).ack(offset)
     appender.applied(shard, offset, refusals, isPartial)
   }
 

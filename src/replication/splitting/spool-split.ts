@@ -1,14 +1,14 @@
 // When a shard splits, copies its records in this node's spool to the child's spool. A record from before the split has series of both
 // shards, but the parent's replicas now ignore those of the child, so the record must go to both logs.
 //
-// New records for the child must wait until the copy is complete: replicas drop a record as a duplicate if they have applied a later one
+// New records for the child must wait until the copy is complete: replicas drop a record as a duplicate if they have applied a later record
 // from the same publisher. For the same reason, it is harmless that a restart copies the records again.
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Serial } from '../../base/serial.ts'
 import type { ShardId } from '../../model/ids.ts'
-import { firstModulusOf } from '../../../protocols/bus/shard-numbers.ts'
+import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 import type { HintedRecord } from '../../storage/shared/operations.ts'
@@ -36,6 +36,11 @@ export class SpoolSplit {
   /** Whether the copy to this child is queued or running. */
   isPending(child: ShardId): boolean {
     return this.#pending.has(child)
+  }
+
+  /** Whether a copy to any child of this shard is queued or running. */
+  isCopyingFrom(parent: ShardId): boolean {
+    return this.#pending.size > 0 && this.#pending.keys().some((child) => parentOf(child) === parent)
   }
 
   /** Waits until the copy to this child has ended, and resolves with true. Gives up with false while copying waits for disk space. */

@@ -2,20 +2,23 @@
 // the append complete, so a later query to the leader sees the samples.
 //
 // Two rules cover a change of leader:
-// - The old leader keeps sending acks for a while. The new one may still have many records to apply, and writers would wait for it.
+// - The old leader keeps sending acks for a while. The new leader may still have many records to apply, which would delay writers.
 // - The new leader holds its acks while the old one may still believe that it leads. An old leader that was just partitioned still serves
 //   queries but gets no new records, so its responses would lack acknowledged samples without a warning.
 //
 // Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack has the epoch of the
-// node's newest incarnation that the replica has seen. An older incarnation learns from it that it is superseded, and ignores the ack.
+// node's newest incarnation that the replica has seen. An older incarnation learns from the epoch that it is superseded, and ignores the
+// ack.
 import type { Bus } from '../../../cluster/ports.ts'
+import { subjects, type AckBatch } from '../../../protocols/bus/subjects.ts'
+import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { acknowledgerOf, type Membership } from '../../../actors/membership/membership.ts'
 import { publisherEpochs } from '../../storage/shared/publishers.ts'
 import { supersededBy } from '../../storage/shared/refusals.ts'
-import type { HiveLog } from './hive-log.ts'
+import type { LogStatus } from './log-status.ts'
 import { ackGraceMs, busyPollMs, heartbeatDueMs, unresponsiveMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
 
 /**
  * `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject.
@@ -24,29 +27,20 @@ import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
  */
 export type OnApplied = (shard: ShardId, offset: Offset, refusals: Uint32Array | null, isPartial: boolean, modulus: number) => void
 type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, isPartial: boolean, modulus: number]
-/**
- * One message with acks for one writer. `offsets` has two numbers for each ack: shard and offset.
- * `refusals` (rejected samples) and `partial` (acks from partial replicas) name an ack by the index of its shard in `offsets`.
- * `moduli[n]` belongs to the nth ack, and is 1 if it is missing.
- * `epoch` is that of the writer's newest incarnation; older versions omit it.
- */
-type AckBatch = { epoch?: number; offsets: number[]; refusals: [at: number, refused: Uint32Array][]; partial?: number[]; moduli?: number[] }
 
 /** Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS. */
 const batchBytesMax = 256 << 10
 /**
- * The longest that an ack is held. By then a partitioned old leader has stepped down. One whose heartbeats still say that it leads is
- * connected, so it receives the records too.
+ * The longest that an ack is held. By then a partitioned old leader has stepped down. An old leader whose heartbeats still claim the shard
+ * is connected, so it receives the records too.
  */
 const claimedMsMax = unresponsiveMs + 1_000
-
-const subjectOf = (node: NodeId): string => `hive.applied.${node}`
 
 export class RecordAcks {
   readonly #bus: Bus
   readonly #membership: Membership
   readonly #clock: Clock
-  readonly #log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>
+  readonly #log: Pick<LogStatus, 'sinceFailureMs' | 'sureMs'>
   /** By shard: when this node last sent an ack as its leader. */
   readonly #leaderMs: number[] = []
   readonly #unsubscribe: () => void
@@ -55,17 +49,16 @@ export class RecordAcks {
   readonly #unsure: Applied[] = []
   /** By shard: acks that wait for an old leader to step down. They stay in order, because an ack also completes all earlier records. */
   readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
-  /** By shard: the last ack that waits for a write. One that overtook it would complete its record without the rejections. */
+  /** By shard: the last ack that waits for a disk write. Acks are cumulative, so sending a later one first would hide its rejections. */
   readonly #afterWrite = new Map<number, Promise<void>>()
   #onApplied: OnApplied = () => {}
 
-  constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<HiveLog, 'sinceFailureMs' | 'sureMs'>) {
+  constructor(bus: Bus, membership: Membership, clock: Clock, log: Pick<LogStatus, 'sinceFailureMs' | 'sureMs'>) {
     this.#log = log
     this.#clock = clock
     this.#bus = bus
     this.#membership = membership
-    this.#unsubscribe = bus.subscribe(subjectOf(membership.number), ({ body }) => {
-      const { epoch = 0, offsets, refusals, partial = [], moduli } = body as AckBatch
+    this.#unsubscribe = subscribe(bus, subjects.acks(membership.number), ({ epoch = 0, offsets, refusals, partial = [], moduli }) => {
       if (!this.#isCurrent(epoch)) return
       const refused = new Map(refusals)
       const unsure = new Set(partial)
@@ -138,8 +131,9 @@ export class RecordAcks {
   }
 
   /**
-   * Whether another node may still act as leader. Normally its heartbeats say so. But just after a NATS failure, their absence proves
-   * nothing: this node and its NATS server may have been the ones that were cut off, while a peer that looked dead led the shard.
+   * Whether another node may still act as leader. Normally that node's heartbeats claim the shard. But just after a NATS failure, missing
+   * claims prove nothing: this node and its NATS server may have been the ones that were cut off, while a peer that looked dead led the
+   * shard.
    */
   #mayBeClaimed(shard: ShardId): boolean {
     const { table, number } = this.#membership
@@ -175,7 +169,7 @@ export class RecordAcks {
   }
 
   #send(): void {
-    for (const [writer, acks] of this.#waiting) this.#bus.publish(subjectOf(writer), { body: acks })
+    for (const [writer, acks] of this.#waiting) publish(this.#bus, subjects.acks(writer), acks)
     this.#waiting.clear()
   }
 
