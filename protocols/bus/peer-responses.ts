@@ -26,6 +26,7 @@ export type PeerResponses = Readonly<{
   early: readonly ShardId[]
   gossip: GossipResponse
   rules: GossipResponse
+  incidents: GossipResponse
   extract: ExtractResponse
   imports: ImportState
   scrub: null

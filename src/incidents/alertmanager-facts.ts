@@ -43,7 +43,7 @@ export class AlertmanagerFacts {
       if (entry === undefined) continue
       entries.add(entry)
       const end = endOf(alert)
-      if (end === null ? mustReopen(entry, alert) : entry.endMs === null || entry.traits.endReason === 'unknown') setEnd(store, entry, end)
+      if (end === null ? mustReopen(entry, alert) : mustEnd(entry, end)) setEnd(store, entry, end)
       const [addedLabels, firedMs] = [addedLabelsOf(alert), alert.startsAt.ms]
       // The other server of an HA pair may report an earlier start
       const isEarlier = entry.firedMs === null || (alert.origin === undefined && firedMs < entry.firedMs)
@@ -176,6 +176,11 @@ function endOf(alert: Alert): IncidentEnd | null {
 /** An update from before the end comes from a node that is behind. A rule reopens its incidents itself. */
 function mustReopen({ endMs, traits }: IndexEntry, alert: Alert): boolean {
   return endMs !== null && traits.ruleKey === '' && (traits.endReason === 'unknown' || versionOf(alert) > endMs)
+}
+
+/** The expiry of a rule's alert proves nothing: after a change of the external labels, it goes on under the new ones. */
+function mustEnd({ endMs, traits }: IndexEntry, { reason }: IncidentEnd): boolean {
+  return (endMs === null || traits.endReason === 'unknown') && (reason === 'resolved' || traits.ruleKey === '')
 }
 
 function addedLabelsOf({ identity, origin }: Alert): Labels {

@@ -36,15 +36,17 @@ export async function incidentsFromSamples(
 ): Promise<IncidentRecord[]> {
   const { gapMs, oldestMs, newestMs } = source
   const alerts = new Map<string, AlertRuns>()
-  const read = async (startMs: number, endMs: number, names: readonly string[] | null): Promise<void> => {
+  const read = async (startMs: number, endMs: number, names: readonly string[] | null): Promise<number> => {
     const selector = [equals(metricNameLabel, 'ALERTS'), ...matchers, ...(names === null ? [] : [matcherOfValues('alertname', names)])]
-    for (const series of await source.select(selector, startMs, endMs)) {
+    const found = await source.select(selector, startMs, endMs)
+    for (const series of found) {
       const labels = withoutLabels(series.labels, notOfAlert)
       if (!accepts(labels)) continue
       const key = labelsKey(labels)
       if (!alerts.has(key)) alerts.set(key, { labels, runs: [] })
       addRuns(series, gapMs, alerts.get(key)!.runs)
     }
+    return found.length
   }
   const inRange = ({ runs }: AlertRuns): Run[] =>
     joined(runs, gapMs).filter((run) => run.startMs <= range.endMs && (run.endMs ?? run.lastMs) >= range.startMs)
@@ -53,7 +55,12 @@ export async function incidentsFromSamples(
   ]
   let [fromMs, toMs] = [Math.max(oldestMs, range.startMs - gapMs), Math.min(newestMs, range.endMs + gapMs)]
   if (fromMs > toMs) return []
-  for (let atMs = fromMs; atMs <= toMs; atMs += pieceMs) await read(atMs, Math.min(toMs, atMs + pieceMs - 1), null)
+  // Samples are usually kept for a much shorter time than incidents, so the pieces grow where there are none
+  for (let [atMs, lengthMs] = [toMs, pieceMs]; atMs >= fromMs;) {
+    const count = await read(Math.max(fromMs, atMs - lengthMs + 1), atMs, null)
+    atMs -= lengthMs
+    lengthMs = count === 0 ? 2 * lengthMs : pieceMs
+  }
   for (let names; fromMs > oldestMs && (names = namesWith((run) => run.startMs - gapMs < fromMs)).length > 0; fromMs -= pieceMs)
     await read(Math.max(oldestMs, fromMs - pieceMs), fromMs - 1, names)
   const isOpen = (run: Run): boolean => run.endMs === null && run.lastMs + gapMs > toMs

@@ -1,5 +1,6 @@
 // The file of incidents: frames are appended, read by their offsets, and from time to time copied to a new file without the outdated
-// ones. Unlike the other state files, it is never in memory as a whole. Methods throw as the disk does, and must not overlap, except `read`.
+// ones. Unlike the other state files, it is never in memory as a whole.
+// Methods throw as the disk does. Only `read` may be called while another one runs.
 import { frameBytesMax, framesIn } from '../../protocols/bus/incident-records.ts'
 import type { Steps } from '../base/steps.ts'
 import { directoryOf, makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'

@@ -95,7 +95,10 @@ export class IncidentStore {
   /** A restored file has those of several nodes one after the other, so a later frame may lack facts of an earlier one. */
   #take(frame: Uint8Array, offset: number): void {
     const message = decodeFrame(frame)
-    if (message.kind === 'bounds') this.#raise(message)
+    if (message.kind === 'bounds') {
+      this.#raise(message)
+      this.#areBoundsWritten = true
+    }
     if (message.kind !== 'incident') return
     const hash = hashOfTexts(message.record.labels)
     const known = this.index.find(hash, message.record.startMs)
@@ -165,7 +168,11 @@ export class IncidentStore {
   }
 
   boundsFrame(): Uint8Array {
-    return encodeFrame({ kind: 'bounds', beganMs: this.beganMs, floors: [...this.floors] })
+    return encodeFrame({
+      kind: 'bounds',
+      beganMs: this.beganMs,
+      floors: [...this.floors].filter(([, endMs]) => !this.hasExpired({ endMs })),
+    })
   }
 
   mergeBounds(bounds: IncidentBounds): void {
@@ -179,7 +186,7 @@ export class IncidentStore {
 
   /** Returns whether anything has changed. */
   #raise({ beganMs, floors }: IncidentBounds): boolean {
-    const higher = floors.filter(([group, endMs]) => endMs > (this.floors.get(group) ?? -Infinity) && !this.hasExpired({ endMs }))
+    const higher = floors.filter(([group, endMs]) => endMs > (this.floors.get(group) ?? -Infinity))
     const hasChanged = higher.length > 0 || beganMs < this.beganMs
     for (const [group, endMs] of higher) this.floors.set(group, endMs)
     this.beganMs = Math.min(this.beganMs, beganMs)
@@ -188,7 +195,7 @@ export class IncidentStore {
 
   #changed(): void {
     const { sizeMax } = this.options
-    if (this.index.size > sizeMax && this.index.activeSize < sizeMax * (1 - 2 * evictedShare)) {
+    if (this.index.size > sizeMax && this.index.activeSize <= sizeMax * (1 - 2 * evictedShare)) {
       const floors = floorsToFree(this.index.entries(), this.index.size - sizeMax * (1 - evictedShare))
       this.mergeBounds({ beganMs: this.beganMs, floors: [...floors] })
       this.onChange(this.boundsFrame())

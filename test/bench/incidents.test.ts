@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { encodeFrame } from '../../protocols/bus/incident-records.ts'
-import { incidentRecord, pageEvent } from '../support/incidents.ts'
+import { incidentRecord, pageEvent } from '../support/paging/incident-records.ts'
 import { ServerHome } from '../support/server.ts'
 
 function fileOf(count: number): Buffer {

@@ -8,7 +8,7 @@ const parts = {
   embeddedPushes: 1 / 8,
   pushes: 1 / 3,
   silences: 1 / 8,
-  /** The size of the record of incidents. Less than half of it is in memory. */
+  /** The size of the record of incidents. About half of it is in memory. */
   incidents: 1 / 4,
   /** Saved documents of one kind. */
   documents: 1 / 16,

@@ -62,7 +62,7 @@ export type PeerResponderDependencies = Readonly<{
 }>
 
 /** Gossip is handled elsewhere, because it must work before the storage is open. */
-type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' }>
+type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'incidents' }>
 
 /** An open transfer. `names`: the files that may be read. `usedMs`: when it was created or last read; Infinity if it never expires. */
 type Given = { readonly directory: string; readonly names: ReadonlySet<string>; usedMs: number }

@@ -1,5 +1,5 @@
 // Serves the routes of incidents from the record, and from the samples of ALERTS for the time before it.
-import type { IncidentRequest, IncidentsBackend, WithWarnings } from '../../api/prometheus/incident-routes.ts'
+import type { IncidentRequest, IncidentsBackend, WithWarnings } from '../../api/prometheus/rules/incident-routes.ts'
 import type { SeriesBackend } from '../../api/prometheus/series-routes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { SampleSource } from '../../incidents/from-samples.ts'

@@ -1,4 +1,4 @@
-// Tells the record of incidents which rules are still evaluated. Every node has the records of all rules, and a rule with alerts writes its
+// Which rules are still evaluated, for the record of incidents. Every node has the records of all rules, and a rule with alerts writes its
 // record at least once per resend delay.
 import { unpackRecord } from '../../../protocols/bus/rule-records.ts'
 import type { RuleSlots } from '../../incidents/recorder.ts'

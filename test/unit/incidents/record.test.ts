@@ -18,7 +18,7 @@ import { staleHigh, staleLow } from '../../../src/model/staleness.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { pendingAlert } from '../../../src/rules/alerting-rule.ts'
-import { incidentRecord, pageEvent } from '../../support/incidents.ts'
+import { incidentRecord, pageEvent } from '../../support/paging/incident-records.ts'
 
 const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000]
 const t0 = Date.parse('2026-03-10T12:00:00Z')
@@ -84,7 +84,10 @@ function posted(startMs: number, endMs: number, updatedMs: number, changes = {})
 
 const firing = (startMs: number, seenMs = startMs, changes = {}) => ({
   ...pendingAlert(down, ['summary', `seen at ${seenMs}`], 1, t0 + startMs),
-  ...{ state: 'firing', firedAtMs: t0 + startMs, seenAtMs: t0 + seenMs, ...changes },
+  state: 'firing',
+  firedAtMs: t0 + startMs,
+  seenAtMs: t0 + seenMs,
+  ...changes,
 })
 
 it('two outages of three minutes before the record are two incidents, whose ids do not depend on the range', async () => {
@@ -102,9 +105,9 @@ it('two outages of three minutes before the record are two incidents, whose ids 
     [-34 * minuteMs, -34 * minuteMs, -31 * minuteMs, 'resolved'],
     [-20 * minuteMs, null, -19 * minuteMs, 'unknown'],
   ])
-  // The pieces that are read begin at each of the samples and markers
+  // The pieces that are read end at each of the samples and markers
   for (let ms = -45 * minuteMs; ms < -15 * minuteMs; ms += minuteMs)
-    expect((await spans({ startMs: t0 - dayMs + 5 * minuteMs + ms })).slice(-3)).toEqual(all.slice(1))
+    expect((await spans({ endMs: t0 + ms })).slice(0, 3)).toEqual(all.slice(0, 3).filter(([startMs]) => startMs <= ms))
   expect(await spans({ startMs: t0 - 3.5 * dayMs, endMs: t0 - 3.5 * dayMs })).toEqual([all[0]])
   for (const incident of await list()) expect(await reader().get(incident.id)).toMatchObject({ ...incident, source: 'samples' })
 })
@@ -135,6 +138,14 @@ it('joins the incidents that two nodes have begun for an alert, and both ids lea
   const all = await list()
   expect(all).toMatchObject([{ startMs: t0, state: 'firing', receivers: ['pager'] }])
   expect((await reader().get(later.id)).id).toBe(all[0].id)
+})
+
+it('an alert goes on when its former external labels expire in the Alertmanager', async () => {
+  const { spans, recorder, evaluate } = await setUp()
+  await evaluate(0, firing(0))
+  const origin = { rule: '', labels: down, activeAtMs: t0, beganAtMs: t0, seenAtMs: t0 }
+  recorder.received([posted(0, 240, 241, { origin, identity: new AlertIdentity([...down, 'zone', 'old']), hasExpired: true })])
+  expect(await spans()).toEqual([[0, 0, null, null]])
 })
 
 it('ends the incident of a rule that is no longer evaluated, and reopens it if the rule returns', async () => {

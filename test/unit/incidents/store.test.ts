@@ -8,7 +8,7 @@ import { IncidentStore } from '../../../src/incidents/store.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { IncidentExchange } from '../../../src/server/incidents/exchange.ts'
-import { incidentRecord, pageEvent } from '../../support/incidents.ts'
+import { incidentRecord, pageEvent } from '../../support/paging/incident-records.ts'
 import { repetitions } from '../../support/long-tests.ts'
 
 const path = '/data/incidents/records'
@@ -143,6 +143,15 @@ it('neither ever new names nor active alerts of one tenant push out another', as
   }
   store.put(incidentRecord({ alertname: 'Rare', team: 'a' }, 2_000, null), 'own')
   expect([countOf(store, 'Rare'), store.index.size <= 100_000, store.floors.size, store.counts.dropped > 0]).toEqual([31, true, 1, true])
+})
+
+it('keeps its size with incidents that have expired and are yet to be deleted', async () => {
+  const clock = simulatedClock(1_000)
+  const store = await open(clock, newDisk(), { sizeMax: 100_000 })
+  for (let i = 0; i < 200; i++) store.put(incidentRecord({ alertname: 'A' }, i, i + 1), 'own')
+  clock.jumpWall(91 * dayMs)
+  for (let i = 0; i < 100; i++) store.put(incidentRecord({ alertname: 'A' }, 91 * dayMs + i, 91 * dayMs + i + 1), 'own')
+  expect([store.index.size <= 100_000, store.counts.evicted > 0]).toEqual([true, true])
 })
 
 it('removes what has ended before the retention, and does not take it back', async () => {

@@ -1,6 +1,6 @@
 // Records of incidents for tests.
-import type { IncidentRecord, RecordedEvent } from '../../protocols/bus/incident-records.ts'
-import { labelsFromObject } from '../../src/model/labels.ts'
+import type { IncidentRecord, RecordedEvent } from '../../../protocols/bus/incident-records.ts'
+import { labelsFromObject } from '../../../src/model/labels.ts'
 
 export function pageEvent(atMs: number, changes: object = {}): RecordedEvent {
   const fields = { receiver: 'pager', integration: 'webhook[0]', status: 'firing', outcome: 'sent', reason: 'first notification' } as const

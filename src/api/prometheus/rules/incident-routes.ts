@@ -6,17 +6,17 @@ import {
   type IncidentList,
   type IncidentState,
   type IncidentSummary,
-} from '../../../protocols/http/incidents.ts'
-import { PromhiveError } from '../../base/errors.ts'
-import { timeZone, type TimeZone } from '../../base/time-zone.ts'
-import { quote } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
-import { checkPatterns } from '../../model/matching.ts'
-import { success } from '../edge/envelope.ts'
-import type { Form } from '../edge/form.ts'
-import type { ApiRequest, Route } from '../edge/routes.ts'
-import { invalidParameter, limitOf, maxTimeMs, minTimeMs, timeOr } from './parameters.ts'
-import type { QueryLanguage } from './query-routes.ts'
+} from '../../../../protocols/http/incidents.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import { timeZone, type TimeZone } from '../../../base/time-zone.ts'
+import { quote } from '../../../model/labels.ts'
+import type { Matcher } from '../../../model/matcher.ts'
+import { checkPatterns } from '../../../model/matching.ts'
+import { success } from '../../edge/envelope.ts'
+import type { Form } from '../../edge/form.ts'
+import type { ApiRequest, Route } from '../../edge/routes.ts'
+import { invalidParameter, limitOf, maxTimeMs, minTimeMs, timeOr } from '../parameters.ts'
+import type { QueryLanguage } from '../query-routes.ts'
 
 /** The backend applies the scope. */
 export type IncidentRequest = Pick<ApiRequest, 'scope' | 'cancellation'>
