@@ -417,6 +417,7 @@ export class HiveWorld {
     const incidents = new Incidents(this.#configuration(this.newestVersion).settings, { ...ports, hive: member.incidentGossip })
     const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, { hive: member.gossip, incidents: incidents.recorder })
     const storage = await this.#openStorage(ports, member)
+    incidents.open()
     const history = await openHistory?.({ machine, logger, storage, member, membership, bus: wired.bus })
     const version = this.#versions.get(name) ?? this.newestVersion
     this.#versions.set(name, version)
@@ -450,6 +451,7 @@ export class HiveWorld {
     const incidents = new Incidents(this.#configuration(this.newestVersion).settings, { ...ports, hive: null })
     const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, { hive: null, incidents: incidents.recorder })
     const storage = await this.#openStorage(ports, null)
+    incidents.open()
     const version = this.#versions.get(name) ?? this.newestVersion
     this.#versions.set(name, version)
     const { settings, loaded } = this.#configuration(version)

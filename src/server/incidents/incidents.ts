@@ -41,14 +41,13 @@ export class Incidents {
   readonly #ports: IncidentPorts
   readonly #tenantLabel: () => string
   readonly #steps: ClockSteps
-  readonly #loading: Promise<void>
+  readonly #loaded = Promise.withResolvers<void>()
   readonly #timers: (() => void)[] = []
   #exchange: IncidentExchange | null = null
   /** On the monotonic clock. */
   #expireAfterMs: number
   #isClosed = false
 
-  /** Begins to read the file. The start of the server does not wait for that. */
   constructor({ flags, dataDirectory, memory }: Pick<Settings, 'flags' | 'dataDirectory' | 'memory'>, ports: IncidentPorts) {
     const { clock, disk, hive, scopeLabel = () => '' } = (this.#ports = ports)
     this.#tenantLabel = scopeLabel
@@ -64,7 +63,11 @@ export class Incidents {
     })
     const isCurrent = (): boolean => hive === null || this.#exchange?.isCurrent === true
     this.recorder = new IncidentRecorder({ store: this.store, tenantLabel: scopeLabel, isCurrent })
-    this.#loading = this.store.load().then(() => this.#start())
+  }
+
+  /** To be called when this process has locked the data directory. The file is read in the background, and facts wait for it. */
+  open(): void {
+    void this.store.load().then(() => this.#start())
   }
 
   #start(): void {
@@ -74,6 +77,7 @@ export class Incidents {
     if (exchange !== null) this.#timers.push(every(clock, pollEveryMs, () => exchange.peer.poll()))
     this.#timers.push(every(clock, reviewEveryMs, () => this.#review()))
     this.recorder.resume()
+    this.#loaded.resolve()
   }
 
   #review(): void {
@@ -88,7 +92,7 @@ export class Incidents {
   /** Throws UNAVAILABLE if the file has not been read. */
   async reader(request: Pick<ReaderDependencies, 'scope' | 'samples'>): Promise<IncidentReader> {
     const { store } = this
-    if (!store.isLoaded && store.problem === null) await Promise.race([this.#loading, this.#ports.clock.sleep(loadMsMax)])
+    if (!store.isLoaded && store.problem === null) await Promise.race([this.#loaded.promise, this.#ports.clock.sleep(loadMsMax)])
     if (!store.isLoaded) throw new PromhiveError('UNAVAILABLE', 'the record of incidents has not been read yet; the log says if that fails')
     return new IncidentReader({ ...request, store, tenantLabel: this.#tenantLabel(), warnings: this.#hiveWarnings() })
   }

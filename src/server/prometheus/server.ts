@@ -234,6 +234,7 @@ export class Server {
     const ofIncidents = { incidents: this.#incidents.recorder, incidentRoutes: this.#incidentRoutes }
     await alertmanager?.start({ ...ofIncidents, notices: this.#notifications, store: this.#documents.store('alertmanager'), hive })
     const storage = await opening.storage
+    this.#incidents.open()
     await this.#deps.member?.clockChecked
     const { roles } = (this.#opened = await this.#open(storage))
     await this.#documents.start()
