@@ -17,6 +17,7 @@ import { hasSameCause, keptAnnotations, shortened } from './incident.ts'
 import type { IncidentStore } from './store.ts'
 
 const textCharactersMax = 1_000
+const skewMsMax = 60_000
 const urlCharactersMax = 8_192
 
 export type AlertmanagerFactsDependencies = Readonly<{
@@ -44,7 +45,7 @@ export class AlertmanagerFacts {
       entries.add(entry)
       const end = endOf(alert)
       if (end === null ? mustReopen(entry, alert) : mustEnd(entry, end)) setEnd(store, entry, end)
-      const [addedLabels, firedMs] = [addedLabelsOf(alert), alert.startsAt.ms]
+      const [addedLabels, firedMs] = [addedLabelsOf(alert), firedMsOf(alert)]
       // The other server of an HA pair may report an earlier start
       const isEarlier = entry.firedMs === null || (alert.origin === undefined && firedMs < entry.firedMs)
       if (isEarlier) amend(store, entry, () => ({ firedMs }))
@@ -64,7 +65,7 @@ export class AlertmanagerFacts {
     let count = 0
     for (const alert of alerts()) {
       if (++count % 256 === 0) yield
-      if (hasEnded(alert) || silence.endsAtMs <= alert.startsAt.ms) continue
+      if (hasEnded(alert) || silence.endsAtMs <= firedMsOf(alert)) continue
       if (!sets.some((set) => set.every((matcher) => matcher.matches(labelValue(alert.identity.labels, matcher.name))))) continue
       const entry = this.#incidentOf(alert)
       if (entry !== undefined) this.#silenced(entry, alert, silence)
@@ -129,16 +130,16 @@ export class AlertmanagerFacts {
   /** Creates the incident if it is new, or if the facts of the node that evaluates its rule have yet to arrive. */
   #incidentOf(alert: Alert): IndexEntry | undefined {
     const { store, tenantLabel } = this.#deps
-    const { origin, identity, startsAt } = alert
+    const [{ origin, identity }, firedMs] = [alert, firedMsOf(alert)]
     const labels = origin?.labels ?? identity.labels
     const source = origin === undefined ? 'posted' : 'rule'
     const hash = hashOfLabels(labels)
-    const startMs = origin?.beganAtMs ?? origin?.activeAtMs ?? startsAt.ms
+    const startMs = origin?.beganAtMs ?? origin?.activeAtMs ?? firedMs
     const overlapping = origin?.beganAtMs === undefined ? this.#overlapping(hash, alert, source) : undefined
     const known = overlapping ?? store.index.find(hash, startMs)
     if (known !== undefined) return known.traits.endReason === 'duplicate' ? store.index.find(hash, known.endMs!) : known
     // Senders repeat resolutions, and one without a start begins at its end
-    if (alert.endsAt.ms <= startsAt.ms) return undefined
+    if (alert.endsAt.ms <= firedMs) return undefined
     const details = {
       rank: detailRanks.ofAlertmanager,
       annotations: keptAnnotations(alert.annotations),
@@ -146,27 +147,34 @@ export class AlertmanagerFacts {
       rule: null,
     }
     const [tenant, status] = [labelValue(labels, tenantLabel()), nextStatus(undefined, endOf(alert))]
-    return store.put({ labels, startMs, source, tenant, firedMs: startsAt.ms, status, details, ...withoutEvents }, 'own')
+    return store.put({ labels, startMs, source, tenant, firedMs, status, details, ...withoutEvents }, 'own')
   }
 
   /**
    * The incident of an alert that names none. As in the Alertmanager, updates whose times overlap are the same incident. If the servers of
    * an HA pair have posted to different nodes at the same time, each has begun one, and the earlier one continues.
    */
-  #overlapping(hash: string, { startsAt, endsAt }: Alert, source: 'posted' | 'rule'): IndexEntry | undefined {
+  #overlapping(hash: string, alert: Alert, source: 'posted' | 'rule'): IndexEntry | undefined {
     const { store, isCurrent } = this.#deps
     const entries = store.index.withLabels(hash)
     let found: IndexEntry | undefined
     for (let i = entries.length - 1; i >= 0; i--) {
       const entry = entries[i]!
-      if (entry.traits.source !== source || entry.traits.endReason === 'duplicate' || entry.startMs > endsAt.ms) continue
-      if ((entry.endMs ?? Infinity) <= Math.max(startsAt.ms, found?.startMs ?? -Infinity)) break
+      if (entry.traits.source !== source || entry.traits.endReason === 'duplicate' || entry.startMs > alert.endsAt.ms) continue
+      const hasSameEnd = found === undefined && entry.endMs === alert.endsAt.ms
+      if (!hasSameEnd && (entry.endMs ?? Infinity) <= Math.max(firedMsOf(alert), found?.startMs ?? -Infinity)) break
       if (found !== undefined && !isCurrent()) break
       if (found !== undefined) markDuplicate(store, found, entry)
       found = entry
     }
     return found
   }
+}
+
+/** An alert that is posted with only an end has that as its start too. It fires from its arrival, like any whose start is in the future. */
+function firedMsOf({ startsAt, endsAt, updatedAtMs, origin }: Alert): number {
+  const isSendersTime = origin !== undefined || (startsAt.ms < endsAt.ms && startsAt.ms <= updatedAtMs + skewMsMax)
+  return isSendersTime ? startsAt.ms : Math.min(startsAt.ms, updatedAtMs)
 }
 
 function endOf(alert: Alert): IncidentEnd | null {

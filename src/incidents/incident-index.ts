@@ -31,7 +31,10 @@ export type IndexEntry = {
   bytes: number
 }
 
-export const bucketCount = 256
+/** A tenant, or one of its rules. */
+type Owner = readonly [tenant: string, name?: string]
+
+const bucketCount = 256
 /** Added to the size of each incident, so that the limit of the size also bounds the index. */
 const entryBytes = 256
 const sharedTraitsMax = 10_000
@@ -41,7 +44,6 @@ export const labelsOf = ({ labelsJson }: IncidentSeries): Labels => JSON.parse(l
 export const sizeOf = ({ bytes }: IndexEntry): number => bytes + entryBytes
 
 const bucketOf = (hash: string): number => Number.parseInt(hash.slice(0, 2), 16)
-const nameKey = ({ tenant, name }: Pick<Traits, 'tenant' | 'name'>): string => JSON.stringify([tenant, name])
 const noEntries: ReadonlySet<IndexEntry> = new Set()
 
 export class IncidentIndex {
@@ -89,8 +91,8 @@ export class IncidentIndex {
     return this.active.get(ruleKey) ?? noEntries
   }
 
-  activeSizeOf(rule: Pick<Traits, 'tenant' | 'name'>): number {
-    return this.#activeSizes.get(nameKey(rule)) ?? 0
+  activeSizeOf(...owner: Owner): number {
+    return this.#activeSizes.get(JSON.stringify(owner)) ?? 0
   }
 
   /** Adds an incident, or updates its entry. */
@@ -129,12 +131,17 @@ export class IncidentIndex {
     this.frameBytes += sign * bytes
     if (endMs !== null) return
     this.activeSize += sign * sizeOf(entry)
-    const size = this.activeSizeOf(traits) + sign * sizeOf(entry)
-    if (size === 0) this.#activeSizes.delete(nameKey(traits))
-    else this.#activeSizes.set(nameKey(traits), size)
+    this.#addActiveSize([traits.tenant], sign * sizeOf(entry))
+    this.#addActiveSize([traits.tenant, traits.name], sign * sizeOf(entry))
     const active = this.active.get(traits.ruleKey) ?? new Set()
     if (sign > 0) this.active.set(traits.ruleKey, active.add(entry))
     else if (active.delete(entry) && active.size === 0) this.active.delete(traits.ruleKey)
+  }
+
+  #addActiveSize(owner: Owner, growth: number): void {
+    const size = this.activeSizeOf(...owner) + growth
+    if (size === 0) this.#activeSizes.delete(JSON.stringify(owner))
+    else this.#activeSizes.set(JSON.stringify(owner), size)
   }
 
   #traitsOf(record: IncidentRecord): Traits {

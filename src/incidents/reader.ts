@@ -52,12 +52,13 @@ export class IncidentReader {
   readonly #nowMs: number
 
   constructor(deps: ReaderDependencies) {
-    const { problem, counts, options } = deps.store
+    const { problem, counts, incompleteTenants, options } = deps.store
     this.#deps = deps
     this.#nowMs = options.clock.nowMs()
     this.warnings = [...deps.warnings]
     if (problem !== null) this.warnings.push('the record of incidents cannot be written, so a restart loses the latest changes')
-    if (counts.dropped > 0) this.warnings.push('some incidents or events were not recorded, because too many were active or waiting')
+    if (incompleteTenants.values().some((tenant) => tenant === null || this.#sees(tenant)))
+      this.warnings.push('some incidents or events were not recorded, because too many were active or waiting')
     if (counts.damaged > 0) this.warnings.push('the record of incidents was damaged, so some may be missing')
   }
 
@@ -175,16 +176,21 @@ export class IncidentReader {
   }
 
   #warnOfEvictions({ startMs, states }: IncidentFilter): void {
-    const { store, scope, tenantLabel } = this.#deps
+    const { store } = this.#deps
     const names = new Set<string>()
     for (const [group, endMs] of store.floors) {
       const [tenant, name, hasFired] = parseFloorGroup(group)
       if (endMs < startMs || (hasFired !== undefined && !states.includes(hasFired ? 'resolved' : 'cleared'))) continue
-      if (scope === null || (tenant !== '' && scope.includes([tenantLabel, tenant]))) names.add(name ?? 'many rules')
+      if (this.#sees(tenant)) names.add(name ?? 'many rules')
     }
     if (names.size === 0) return
     const shown = [...names].slice(0, namesShown).join(', ') + (names.size > namesShown ? ' and others' : '')
     this.warnings.push(`the oldest incidents of ${shown} were removed, because the record has reached its size (--incidents.max-size)`)
+  }
+
+  #sees(tenant: string): boolean {
+    const { scope, tenantLabel } = this.#deps
+    return scope === null || (tenant !== '' && scope.includes([tenantLabel, tenant]))
   }
 
   async #inSlices<T>(steps: Steps<T>): Promise<T> {

@@ -101,7 +101,7 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
 
   #enqueue(steps: Steps<unknown>, alerts: number): void {
     if (this.#isClosed) return
-    if (this.#queuedAlerts > queuedAlertsMax) return void (this.#deps.store.counts.dropped += alerts)
+    if (this.#queuedAlerts > queuedAlertsMax) return this.#deps.store.noteDropped(alerts, null)
     this.#queue.push(steps)
     this.#queuedAlerts += alerts
     this.resume()
@@ -126,13 +126,13 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
   }
 
   *#inOrder(batch: readonly Steps<unknown>[]): Steps {
-    const { counts, options } = this.#deps.store
+    const { store } = this.#deps
     for (const steps of batch) {
       try {
         yield* steps
       } catch (thrown) {
-        counts.dropped++
-        options.logger.error({ err: messageOf(thrown) }, 'Cannot record an incident')
+        store.noteDropped(1, null)
+        store.options.logger.error({ err: messageOf(thrown) }, 'Cannot record an incident')
       }
       yield
     }

@@ -32,6 +32,7 @@ export type IncidentStoreOptions = Readonly<{
   sizeMax: number
 }>
 
+const incompleteTenantsMax = 1_000
 const retryMs = 5_000
 const unwrittenBytesMax = 8 << 20
 /** Eviction visits all incidents, so it frees this part of the limit at once. */
@@ -51,6 +52,8 @@ export class IncidentStore {
   /** Why the file cannot be read or written; null if it can. */
   problem: string | null = null
   readonly counts = { evicted: 0, dropped: 0, damaged: 0 }
+  /** Those whose updates this process has dropped; null stands for all. */
+  readonly incompleteTenants = new Set<string | null>()
   /** Gets the frames of the changes that this node makes. */
   onChange: (frame: Uint8Array) => void = () => {}
   readonly options: IncidentStoreOptions
@@ -140,7 +143,7 @@ export class IncidentStore {
     if (!before && (this.hasExpired(incident) || isBelowFloor(incident, this.floors))) return undefined
     const isBacklogFull = this.problem !== null && this.#unwrittenBytes > unwrittenBytesMax
     if (isBacklogFull || frame.length > frameBytesMax || (!before && origin === 'own' && !this.#hasRoomFor(incident))) {
-      this.counts.dropped++
+      this.noteDropped(1, record.tenant)
       return before ? known : undefined
     }
     const entry = this.index.set(record, frame, hash)
@@ -151,10 +154,23 @@ export class IncidentStore {
     return entry
   }
 
-  /** Active incidents cannot be evicted, so they get half of the size, and those of one rule a quarter. */
-  #hasRoomFor({ traits, endMs }: Evictable): boolean {
-    const { sizeMax } = this.options
-    return endMs !== null || (this.index.activeSize < sizeMax / 2 && this.index.activeSizeOf(traits) < sizeMax / 4)
+  /**
+   * Active incidents cannot be evicted, so they get half of the size, and those of one rule a quarter. Another quarter is for tenants that
+   * have few, or without tenants for such rules, so that no flood keeps them out.
+   */
+  #hasRoomFor({ traits: { tenant, name }, endMs }: Evictable): boolean {
+    const [{ sizeMax }, { index }] = [this.options, this]
+    if (endMs !== null) return true
+    if (index.activeSize < sizeMax / 2) return index.activeSizeOf(tenant, name) < sizeMax / 4
+    return (
+      index.activeSize < (3 * sizeMax) / 4 && (tenant === '' ? index.activeSizeOf('', name) : index.activeSizeOf(tenant)) < sizeMax / 100
+    )
+  }
+
+  /** @param tenant null if the updates may be of any. */
+  noteDropped(count: number, tenant: string | null): void {
+    this.counts.dropped += count
+    this.incompleteTenants.add(this.incompleteTenants.size < incompleteTenantsMax ? tenant : null)
   }
 
   hasExpired({ endMs }: Pick<IndexEntry, 'endMs'>): boolean {

@@ -127,7 +127,8 @@ const stable = (text) =>
   text
     .replace(/127\.0\.0\.1:\d+|promhive-test-\w+/g, 'ADDRESS')
     .replace(/\d{4}-\d\d-\d\d[T ][\d:.]+|\b\d{10}(\d{3}|\.\d+)?\b|\b\d\.\d+e\+09/g, 'TIME')
-    .replace(/("evaluationTime"):[\d.e-]+/g, '$1')
+    .replace(/("evaluationTime"|"firingMs"):[\d.e-]+/g, '$1')
+    .replace(/\b[\da-f]{16}-[\da-z]{8,9}\b/g, 'INCIDENT')
     .replace(/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|"version":"[\da-f]{16,}"|\b[\dA-Z]{26}\b/g, 'ID')
 
 /** Many lists are in the order in which rules and notifications happened to run. */

@@ -175,6 +175,16 @@ it('the servers of an HA pair post one incident, also to different nodes, and th
   ])
 })
 
+it('an alert that is posted with only an end fires from its arrival', async () => {
+  const { spans, list, recorder, reader } = await setUp()
+  const expired = posted(600, 600, 601, { hasExpired: true })
+  recorder.received([posted(500, 500, 10), posted(600, 600, 110), expired])
+  recorder.notified([expired], t0 + 700, pageEvent(t0 + 700) as never)
+  expect(await spans()).toEqual([[10, 10, 600, 'expired']])
+  const [{ id }] = await list()
+  expect((await reader().get(id)).timeline.at(-1)).toMatchObject({ kind: 'notified', status: 'resolved' })
+})
+
 it('shows silences, acknowledgements and failures, and a tenant only what is its own', async () => {
   const { clock, list, recorder, alertmanager, reader } = await setUp()
   const alert = posted(0, hourMs, 0, { annotations: ['summary', '<b>|\n# [x](y)'] })

@@ -139,10 +139,15 @@ it('neither ever new names nor active alerts of one tenant push out another', as
   for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare', team: 'a' }, i, i + 1), 'own')
   for (let i = 100; i < 1_000; i++) {
     store.put(incidentRecord({ alertname: `Name${i}`, team: 'b' }, i, i + 1), 'own')
-    store.put(incidentRecord({ alertname: 'Flood', team: 'b', id: String(i) }, i, null), 'own')
+    store.put(incidentRecord({ alertname: `Flood${i % 3}`, team: 'b', id: String(i) }, i, null), 'own')
   }
   store.put(incidentRecord({ alertname: 'Rare', team: 'a' }, 2_000, null), 'own')
-  expect([countOf(store, 'Rare'), store.index.size <= 100_000, store.floors.size, store.counts.dropped > 0]).toEqual([31, true, 1, true])
+  expect([countOf(store, 'Rare'), store.index.size <= 100_000, store.floors.size, [...store.incompleteTenants]]).toEqual([
+    31,
+    true,
+    1,
+    ['b'],
+  ])
 })
 
 it('keeps its size with incidents that have expired and are yet to be deleted', async () => {
