@@ -131,14 +131,14 @@ export class HivePeer {
     return URL.parse(nodeOf(this.#hive.membership.table, node)?.address ?? '')?.host ?? ''
   }
 
-  /** Follows the table, and probes idle links. To be called every second. */
-  poll(): void {
+  /** Follows the table, and probes the links that have been idle for `idleMs`. To be called every second. */
+  poll(idleMs = probeEveryMs): void {
     const { membership } = this.#hive
     const nowMs = this.#clock.monotonicMs()
     this.#followTable()
     for (const [node, link] of this.#links) {
       const isSuspect = link.state === 'down' || membership.sinceHeartbeatMs(node) > lateHeartbeatMs
-      if (isSuspect || nowMs - link.triedMs >= probeEveryMs) void link.flush()
+      if (isSuspect || nowMs - link.triedMs >= idleMs) void link.flush()
     }
     if (nowMs - this.#pushPulledMs < pushPullEveryMs) return
     this.#pushPulledMs = nowMs

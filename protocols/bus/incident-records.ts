@@ -51,6 +51,8 @@ export type RecordedEvent = Readonly<{ atMs: number }> &
         error: string
         /** The number of alerts in the notification. The error may quote any of them. */
         alerts: number
+        /** A checksum of the group's key. Several groups may notify a receiver of the same alert in the same millisecond. */
+        group: number
       }>
     | (Readonly<{ kind: 'silenced' | 'acknowledged' }> & SilenceFields)
     | Readonly<{ kind: 'inhibited'; by: Labels }>
@@ -89,7 +91,7 @@ export type IncidentMessage =
 
 const silenceFields = ['silenceId', 'name', 'note', 'untilMs', 'updatedMs', 'named']
 const eventFields: Readonly<Record<RecordedEvent['kind'], readonly string[]>> = {
-  notified: ['receiver', 'integration', 'status', 'outcome', 'reason', 'error', 'alerts'],
+  notified: ['receiver', 'integration', 'status', 'outcome', 'reason', 'error', 'alerts', 'group'],
   silenced: silenceFields,
   acknowledged: silenceFields,
   inhibited: ['by'],

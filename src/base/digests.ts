@@ -1,8 +1,10 @@
 // Digests by Node. Relabelling has its own MD5 in md5.ts, because for short texts a call of Node costs more than the computation.
 // tidy: node: digests depend only on their arguments
-import { createHash, createHmac } from 'node:crypto'
+import { createHash, createHmac, hash } from 'node:crypto'
 
 export const sha256 = (data: string | Uint8Array): Uint8Array => createHash('sha256').update(data).digest()
+/** Several times quicker for a short text. */
+export const sha256Hex = (text: string): string => hash('sha256', text)
 export const hmacSha256 = (key: string | Uint8Array, data: string | Uint8Array): Uint8Array =>
   createHmac('sha256', key).update(data).digest()
 /** For APIs whose signatures still require SHA-1. It is not secure by itself. */

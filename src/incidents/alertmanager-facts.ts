@@ -8,6 +8,8 @@ import type { NotificationResult } from '../alerting/notifying/dependencies.ts'
 import type { GroupSnapshot } from '../alerting/notifying/group-snapshot.ts'
 import { silenceState, type Silence, type Silences } from '../alerting/shared-state.ts'
 import { listedValues } from '../alerting/silence-tenants.ts'
+import { utf8Bytes } from '../base/bytes.ts'
+import { crc32c } from '../base/crc32c.ts'
 import type { Steps } from '../base/steps.ts'
 import { labelPairs, labelValue, type Labels } from '../model/labels.ts'
 import { compileMatchers } from '../model/matching.ts'
@@ -96,7 +98,8 @@ export class AlertmanagerFacts {
 
   *notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): Steps {
     const { receiver, integration, outcome, reason, atMs } = result
-    const shared = { kind: 'notified', atMs, receiver, integration, outcome, reason, alerts: alerts.length } as const
+    const group = crc32c(utf8Bytes(result.groupKey))
+    const shared = { kind: 'notified', atMs, group, receiver, integration, outcome, reason, alerts: alerts.length } as const
     const error = shortened(result.error, textCharactersMax)
     for (const alert of alerts) {
       yield
@@ -104,7 +107,9 @@ export class AlertmanagerFacts {
       const entry = this.#incidentOf(alert)
       if (entry === undefined) continue
       this.#add(entry, { ...shared, status, error }, (events) => {
-        const last = events.findLast((one) => one.kind === 'notified' && one.receiver === receiver && one.integration === integration)
+        const last = events.findLast(
+          (one) => one.kind === 'notified' && one.group === group && one.receiver === receiver && one.integration === integration,
+        )
         return outcome === 'failed' && last?.kind === 'notified' && last.outcome === 'failed' && last.status === status
       })
     }

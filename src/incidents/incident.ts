@@ -8,7 +8,7 @@ import {
   type IncidentStatus,
   type RecordedEvent,
 } from '../../protocols/bus/incident-records.ts'
-import { hexOf, sha256 } from '../base/digests.ts'
+import { sha256Hex } from '../base/digests.ts'
 import { compareLabels, compareText, labelsEqual, labelsKey, type Labels } from '../model/labels.ts'
 
 /** A longer timeline keeps the first and the last half of this number. */
@@ -17,7 +17,7 @@ const annotationCharactersMax = 4_096
 const annotationsCharactersMax = 16_384
 
 /** 16 hexadecimal digits. The hash is cryptographic, so that no tenant can write into the incidents of another. */
-export const hashOfTexts = (texts: readonly string[]): string => hexOf(sha256(labelsKey(texts)).subarray(0, 8))
+export const hashOfTexts = (texts: readonly string[]): string => Buffer.from(sha256Hex(labelsKey(texts)), 'hex').toString('hex', 0, 8)
 
 export const printIncidentId = (labelsHash: string, startMs: number): string => `${labelsHash}-${startMs.toString(36)}`
 

@@ -1,4 +1,5 @@
 // A server with 100,000 incidents, each with labels of its own: its start, the time of requests, and its memory. Build it first.
+// The server gets GOMEMLIMIT, if that is set.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'

@@ -61,7 +61,7 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
     until(`${team}: ${kinds}`, async () => (await record(team)).slice(0, 1).find((one) => kindsOf(one) === kinds), waitMs, 250)
   const post = async (path: string, team: string, body: object) => {
     const headers = { ...bearer(team), 'Content-Type': 'application/json' }
-    expect((await fetch(`http://${alertmanager}/api/v2/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })).status).toBe(200)
+    expect((await fetch(`http://${alertmanager}/api/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })).status).toBe(200)
   }
   const [paged, whole] = ['pending,fired,notified firing', 'pending,fired,notified firing,ended,notified resolved']
 
@@ -78,15 +78,23 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   broken.shop = 1
   await untilLatest('shop', paged)
   const hour = { startsAt: new Date(), endsAt: new Date(Date.now() + 3_600_000) }
-  await post('silences', 'bank', { ...hour, matchers: [{ name: 'job', value: 'app', isRegex: false }], createdBy: 'bo', comment: 'known' })
+  await post('v2/silences', 'bank', {
+    ...hour,
+    matchers: [{ name: 'job', value: 'app', isRegex: false }],
+    createdBy: 'bo',
+    comment: 'known',
+  })
   const ofBank = await untilLatest('bank', `${paged},silenced`)
-  await post('alerts', 'bank', [{ labels: { alertname: 'Posted' }, endsAt: new Date(Date.now() + 3_000) }])
+  await post('v2/alerts', 'bank', [{ labels: { alertname: 'Posted' }, endsAt: new Date(Date.now() + 3_000) }])
   expect(await untilLatest('bank', 'fired,notified firing,ended,notified resolved')).toMatchObject({
     source: 'posted',
     endReason: 'expired',
   })
+  const [{ fingerprint }] = await (await fetch(`http://${alertmanager}/api/v2/alerts`, { headers: bearer('shop') })).json()
+  await post(`promhive/alerts/${fingerprint}/acknowledgement`, 'shop', { note: 'on it' })
+  expect(await untilLatest('shop', `${paged},acknowledged`)).toMatchObject({ acknowledgedBy: 'shop', wasSilenced: false })
   broken.shop = 0
-  await untilLatest('shop', whole)
+  await untilLatest('shop', `${paged},acknowledged,ended,notified resolved`)
   await runTool('cluster', 'backup', restored.dataDirectory, `--url=${server.url}`, login)
   const before = await record()
   expect(before).toHaveLength(4)
@@ -102,7 +110,7 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   const amtool = (...words: string[]) => runTool('amtool', login, `--alertmanager.url=http://${alertmanager}`, 'incident', ...words)
   expect((await amtool('Broken', 'team=shop')).match(/Broken +resolved .* pager/g)).toHaveLength(2)
   expect(await amtool('summary')).toMatch(/Broken +3 +3/)
-  expect(await amtool('show', ofBank.id)).toContain('Silenced by bo')
+  expect(await amtool('show', ofBank.id)).toContain('Silenced by bank')
 
   await server.stop()
   await start(restored)

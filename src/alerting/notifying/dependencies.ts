@@ -13,6 +13,7 @@ import type { RunningSends } from './running-sends.ts'
 
 export type NotificationResult = Readonly<{
   atMs: number
+  groupKey: string
   receiver: string
   /** Such as `slack[0]`. */
   integration: string

@@ -249,12 +249,18 @@ export class IntegrationNotifier {
     return 'failed'
   }
 
-  #recordIncidents(round: Pick<Round, 'receiver' | 'name' | 'snapshot'>, outcome: 'sent' | 'failed', reason: string, error: string): void {
-    const [{ clock, incidents }, { receiver, name, snapshot }] = [this.#deps, round]
+  #recordIncidents(
+    round: Pick<Round, 'group' | 'receiver' | 'name' | 'snapshot'>,
+    outcome: 'sent' | 'failed',
+    reason: string,
+    error: string,
+  ): void {
+    const [{ clock, incidents }, { group, receiver, name, snapshot }] = [this.#deps, round]
     if (incidents === undefined) return
     const alerts = alertsToSend(snapshot).filter((alert) => receiver.sendResolved || !isResolved(alert, snapshot.atMs))
     const integration = `${name.integration}[${name.index}]`
-    incidents.notified(alerts, snapshot.atMs, { atMs: clock.nowMs(), receiver: name.groupName, integration, outcome, reason, error })
+    const result = { atMs: clock.nowMs(), groupKey: group.key, receiver: name.groupName, integration, outcome, reason, error }
+    incidents.notified(alerts, snapshot.atMs, result)
   }
 
   #note(group: AlertGroup, name: NotifiedReceiver, snapshot: GroupSnapshot, kind: DecisionKind, why: string): void {
@@ -296,7 +302,7 @@ export class IntegrationNotifier {
     const { events, logger, metrics } = this.#deps
     const quiet = new Set([...snapshot.inhibited, ...snapshot.silenced].map(({ alert }) => alert))
     this.#unsure.delete(sendKey(group, name))
-    this.#recordIncidents({ receiver, name, snapshot }, 'sent', reason, fallback?.message ?? '')
+    this.#recordIncidents({ group, receiver, name, snapshot }, 'sent', reason, fallback?.message ?? '')
     await this.#recordInLog(group, name, snapshot, data)
     this.#note(group, name, snapshot, 'sent', fallback === undefined ? reason : afterFallback(reason, fallback.message))
     if (fallback !== undefined) metrics.fellBack(receiver, name.groupName, fallback)

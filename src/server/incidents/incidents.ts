@@ -74,7 +74,8 @@ export class Incidents {
     if (this.#isClosed) return
     const { clock, hive } = this.#ports
     const exchange = (this.#exchange = hive && new IncidentExchange(this.store, hive))
-    if (exchange !== null) this.#timers.push(every(clock, pollEveryMs, () => exchange.peer.poll()))
+    // Idle links need no probes, because nothing waits for them, and the digests repair what they have missed
+    if (exchange !== null) this.#timers.push(every(clock, pollEveryMs, () => exchange.peer.poll(Infinity)))
     this.#timers.push(every(clock, reviewEveryMs, () => this.#review()))
     this.recorder.resume()
     this.#loaded.resolve()

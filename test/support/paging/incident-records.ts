@@ -4,7 +4,7 @@ import { labelsFromObject } from '../../../src/model/labels.ts'
 
 export function pageEvent(atMs: number, changes: object = {}): RecordedEvent {
   const fields = { receiver: 'pager', integration: 'webhook[0]', status: 'firing', outcome: 'sent', reason: 'first notification' } as const
-  return { kind: 'notified', atMs, ...fields, error: '', alerts: 1, ...changes }
+  return { kind: 'notified', atMs, ...fields, error: '', alerts: 1, group: 1, ...changes }
 }
 
 /** It has fired at its start. `endMs` is null while it is active. */

@@ -82,6 +82,8 @@ function posted(startMs: number, endMs: number, updatedMs: number, changes = {})
   return { identity: new AlertIdentity(down), annotations: [], endsByTimeout: false, generatorUrl: '', ...times, ...changes }
 }
 
+const sent = (atMs: number, changes = {}) => pageEvent(atMs, { groupKey: '{}', ...changes }) as never
+
 const firing = (startMs: number, seenMs = startMs, changes = {}) => ({
   ...pendingAlert(down, ['summary', `seen at ${seenMs}`], 1, t0 + startMs),
   state: 'firing',
@@ -132,7 +134,7 @@ it('joins the incidents that two nodes have begun for an alert, and both ids lea
   const { list, recorder, reader, evaluate } = await setUp()
   await evaluate(15, firing(15))
   const origin = { rule: '', labels: down, activeAtMs: t0 + 15, beganAtMs: t0 + 15, seenAtMs: t0 + 15 }
-  recorder.notified([posted(15, hourMs, 15, { origin })], t0, pageEvent(t0 + 20) as never)
+  recorder.notified([posted(15, hourMs, 15, { origin })], t0, sent(t0 + 20))
   const [later] = await list()
   await evaluate(30, firing(0, 30))
   const all = await list()
@@ -179,10 +181,16 @@ it('an alert that is posted with only an end fires from its arrival', async () =
   const { spans, list, recorder, reader } = await setUp()
   const expired = posted(600, 600, 601, { hasExpired: true })
   recorder.received([posted(500, 500, 10), posted(600, 600, 110), expired])
-  recorder.notified([expired], t0 + 700, pageEvent(t0 + 700) as never)
+  recorder.notified([expired], t0 + 700, sent(t0 + 700))
   expect(await spans()).toEqual([[10, 10, 600, 'expired']])
   const [{ id }] = await list()
   expect((await reader().get(id)).timeline.at(-1)).toMatchObject({ kind: 'notified', status: 'resolved' })
+})
+
+it('keeps both notifications that two groups send in the same millisecond', async () => {
+  const { list, recorder } = await setUp()
+  for (const groupKey of ['a', 'b']) recorder.notified([posted(0, hourMs, 0)], t0, sent(t0, { groupKey }))
+  expect(await list()).toMatchObject([{ notifications: 2 }])
 })
 
 it('shows silences, acknowledgements and failures, and a tenant only what is its own', async () => {
@@ -190,8 +198,7 @@ it('shows silences, acknowledgements and failures, and a tenant only what is its
   const alert = posted(0, hourMs, 0, { annotations: ['summary', '<b>|\n# [x](y)'] })
   recorder.received((alertmanager.alerts = [alert]))
   const other = posted(0, hourMs, 0, { identity: new AlertIdentity(['team', 'b']) })
-  for (const atMs of [1_000, 2_000])
-    recorder.notified([alert, other], t0, pageEvent(t0 + atMs, { outcome: 'failed', error: 'of b' }) as never)
+  for (const atMs of [1_000, 2_000]) recorder.notified([alert, other], t0, sent(t0 + atMs, { outcome: 'failed', error: 'of b' }))
   await clock.advance(10_000)
   const times = (fromMs, toMs, updatedMs = fromMs) => ({ startsAtMs: t0 + fromMs, endsAtMs: t0 + toMs, updatedAtMs: t0 + updatedMs })
   const shared = { id: 's', matcherSets: [[equals('alertname', 'Down')]], createdBy: 'admin', comment: 'all teams' }
