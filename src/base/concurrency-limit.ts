@@ -19,7 +19,12 @@ export function concurrencyLimit(max: number): <T>(work: () => Promise<T>) => Pr
 /** Works through a list within such a limit. Rejects only when the running tasks have ended, so that the caller may clean up. */
 export async function inParallel<T>(items: readonly T[], max: number, work: (item: T) => Promise<unknown>): Promise<void> {
   const limited = concurrencyLimit(max)
-  const ended = await Promise.allSettled(items.map((item) => limited(() => work(item))))
+  // A few loops share the list, because a waiting task for each of 100,000 items would take seconds
+  const remaining = items.values()
+  const loop = async (): Promise<void> => {
+    for (const item of remaining) await limited(() => work(item))
+  }
+  const ended = await Promise.allSettled(Array.from({ length: Math.min(max, items.length) }, loop))
   const failed = ended.find((task) => task.status === 'rejected')
   if (failed !== undefined) throw failed.reason
 }
