@@ -46,9 +46,19 @@ export class UnackedRecords {
 
   /** Adds a record that NATS has accepted. Its ack may have come before the response of NATS. */
   add({ record, offset, sentMs }: SentRecord): void {
-    const at = this.#records.findLastIndex((unacked) => unacked.record.sequence <= record.sequence) + 1
-    this.#records.splice(at, 0, { record, state: { kind: 'accepted', offset }, sentMs, isSpooling: false })
+    this.#records.splice(this.#countUpTo(record.sequence), 0, { record, state: { kind: 'accepted', offset }, sentMs, isSpooling: false })
     this.#removeAcked()
+  }
+
+  /** The number of records with this sequence or a lower sequence. */
+  #countUpTo(sequence: number): number {
+    let [low, high] = [0, this.#records.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#records[middle]!.record.sequence <= sequence) low = middle + 1
+      else high = middle
+    }
+    return low
   }
 
   ack(offset: Offset): void {
@@ -67,8 +77,10 @@ export class UnackedRecords {
 
   /** Notes that NATS has accepted a record, which may be the oldest lost record. */
   resent({ record: { publisher, sequence }, offset, sentMs }: SentRecord): void {
-    const lost = this.#records.find(({ state }) => state.kind === 'lost')
-    if (lost?.record.publisher !== publisher || lost.record.sequence !== sequence) return
+    const at = this.#countUpTo(sequence) - 1
+    const lost = this.#records[at]
+    if (lost?.state.kind !== 'lost' || this.#records[at - 1]?.state.kind === 'lost') return
+    if (lost.record.publisher !== publisher || lost.record.sequence !== sequence) return
     lost.state = { kind: 'resent', offset }
     lost.sentMs = sentMs
     this.#removeAcked()
@@ -91,14 +103,17 @@ export class UnackedRecords {
     this.#removeAcked()
   }
 
+  /** Stops at the first record that no ack covers: NATS accepts records in order, and with a full disk the list may be very long. */
   #removeAcked(): void {
-    let kept = 0
+    let [kept, end] = [0, 0]
     for (const unacked of this.#records) {
       const { record, state, sentMs, isSpooling } = unacked
-      assert(kept === 0 || this.#records[kept - 1]!.record.sequence <= record.sequence, 'unacked records are out of order')
-      if (state.kind === 'lost' || isSpooling || state.offset > this.#ackedTo) this.#records[kept++] = unacked
+      assert(record.sequence <= (this.#records[end + 1]?.record.sequence ?? Infinity), 'unacked records are out of order')
+      if (state.kind === 'lost' || state.offset > this.#ackedTo) break
+      end++
+      if (isSpooling) this.#records[kept++] = unacked
       else this.#onAcked({ record, offset: state.offset, sentMs })
     }
-    this.#records.length = kept
+    if (kept < end) this.#records.splice(kept, end - kept)
   }
 }

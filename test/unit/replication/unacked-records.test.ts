@@ -34,3 +34,25 @@ it('leaves an acked record to the spool if the spool takes it', () => {
   list.endSpooling(records, new Set([records[0]]))
   expect([acked, list.all]).toEqual([[[2, 2, 0]], []])
 })
+
+it('releases an acked record behind a record that is being spooled', () => {
+  const { list, acked, states } = listOf(1)
+  list.beginSpooling()
+  for (const sequence of [2, 3]) list.add(sent(sequence))
+  list.ack(2)
+  expect([acked, states()]).toEqual([[[2, 2, 0]], ['1 accepted', '3 accepted']])
+})
+
+// With a full disk, the list grows for as long as no replica acks
+it('does not read the whole list to add, resend or ack one record', () => {
+  const { list, acked } = listOf()
+  const count = 1_000
+  let reads = 0
+  const records = Array.from({ length: count }, (_, i) => new Proxy(sent(i).record, { get: (record, key) => (reads++, record[key]) }))
+  records.forEach((record, i) => list.add({ record, offset: 1 + i, sentMs: 0 }))
+  list.lose([])
+  records.forEach((record, i) => list.resent({ record, offset: 1 + count + i, sentMs: 0 }))
+  records.forEach((_, i) => list.ack(1 + count + i))
+  expect(reads / count).toBeLessThan(50)
+  expect([acked.length, list.all]).toEqual([count, []])
+})
