@@ -21,7 +21,7 @@ export function loggedSilences(silences: Silences, logger: Logger, nowMs: () => 
   return {
     get: (id) => silences.get(id),
     all: () => silences.all(),
-    matching: (labels) => silences.matching(labels),
+    matching: (labels, withExpired) => silences.matching(labels, withExpired),
     count: () => silences.count(),
     onChange: (listener) => silences.onChange(listener),
     async set(draft) {

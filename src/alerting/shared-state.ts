@@ -30,8 +30,9 @@ export interface Silences {
   all(): Iterable<Silence>
   /**
    * Active and pending silences that match an alert. Costs a look-up per label and a test per candidate, however many silences there are.
+   * @param withExpired also those that have expired, as long as they are kept.
    */
-  matching(labels: Labels): readonly Silence[]
+  matching(labels: Labels, withExpired?: boolean): readonly Silence[]
   /**
    * Creates or changes a silence, by Alertmanager's rules. It is changed in place if its matchers stay the same and the change does not
    * affect the past. Otherwise the old silence ends and a new one begins. Resolves to the id when the change is durable, or, if the disk

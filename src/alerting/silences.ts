@@ -116,7 +116,7 @@ export class SilenceStore implements Silences, GossipedState {
     for (const version of this.#versions.values()) if (!this.#isForgotten(version)) yield version.mesh.silence
   }
 
-  matching(labels: Labels): Silence[] {
+  matching(labels: Labels, withExpired = false): Silence[] {
     const { clock } = this.#options
     const startMs = clock.monotonicMs()
     const nowMs = clock.nowMs()
@@ -127,7 +127,7 @@ export class SilenceStore implements Silences, GossipedState {
     }
     for (const id of this.#index.matching(labels, tested)) {
       const { silence } = this.#versions.get(id)!.mesh
-      if (silenceState(silence, nowMs) !== 'expired') found.push(silence)
+      if (withExpired || silenceState(silence, nowMs) !== 'expired') found.push(silence)
     }
     this.#metrics.queries.inc()
     this.#metrics.querySeconds.observe((clock.monotonicMs() - startMs) / 1000)

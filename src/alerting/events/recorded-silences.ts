@@ -8,7 +8,7 @@ export function recordedSilences(silences: Silences, events: EventRecorder): Sil
   return {
     get: (id) => silences.get(id),
     all: () => silences.all(),
-    matching: (labels) => silences.matching(labels),
+    matching: (labels, withExpired) => silences.matching(labels, withExpired),
     expire: (id) => silences.expire(id),
     count: () => silences.count(),
     onChange: (listener) => silences.onChange(listener),

@@ -55,6 +55,7 @@ export function acknowledgementOf(silence: Silence): Acknowledgement | null {
 export type AlertSilences = Readonly<{
   /** Sorted ids of the active silences that apply to the alert, including acknowledgements. */
   ids: readonly string[]
+  /** For a resolved alert: whether it was acknowledged until its end. */
   isAcknowledged: boolean
   /** Ids of the alert's acknowledgements that are still active, although their incident has ended. */
   ended: readonly string[]
@@ -62,22 +63,24 @@ export type AlertSilences = Readonly<{
 const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [] }
 
 export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, nowMs: number): AlertSilences {
-  const found = silences.matching(alert.identity.labels)
+  // The first route that sees the end of an incident expires its acknowledgement, which slower routes and retries still need
+  const found = silences.matching(alert.identity.labels, true)
   if (found.length === 0) return noSilences
   const ids: string[] = []
   const ended: string[] = []
   let isAcknowledged = false
   for (const silence of found) {
-    if (silenceState(silence, nowMs) !== 'active') continue
+    const state = silenceState(silence, nowMs)
+    if (state === 'pending') continue
     const acknowledgement = acknowledgementOf(silence)
     if (acknowledgement !== null) {
       // The matchers also match alerts with more labels
       if (acknowledgement.alert.key !== alert.identity.key) continue
-      if (isOver(acknowledgement, alert, nowMs)) ended.push(silence.id)
+      if (state === 'active' && isOver(acknowledgement, alert, nowMs)) ended.push(silence.id)
       if (!covers(acknowledgement, alert)) continue
-      isAcknowledged = true
+      isAcknowledged ||= state === 'active' || isResolved(alert, Math.min(acknowledgement.endsAtMs, nowMs))
     }
-    ids.push(silence.id)
+    if (state === 'active') ids.push(silence.id)
   }
   return { ids: ids.sort(), isAcknowledged, ended }
 }

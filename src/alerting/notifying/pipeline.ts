@@ -122,7 +122,6 @@ export class Pipeline {
       : await Promise.all(this.#receiversOf(group).map((one) => this.#notifier.notify(group, one, first, second, snapshotAgain)))
     if (second.notifiable.length === 0 && this.#deps.mutedInLog === true) await this.#noteMuted(group, mutedHashes(second))
     const { resolved: settled, endedAcknowledgements } = isQuiet || outcomes.includes('earlier') ? first : second
-    // Only now, because an inhibition or another silence would otherwise hold back the resolution
     if (endedAcknowledgements.length > 0) await Promise.all(endedAcknowledgements.map((id) => this.#options.silences.expire(id)))
     if (outcomes.includes('failed')) return
     // alerts that have changed since, because they fire again, stay in the group

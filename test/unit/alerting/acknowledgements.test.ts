@@ -154,6 +154,18 @@ describe('an acknowledgement', () => {
     expect(await world.pages(2)).toEqual(['resolved: -a'])
   })
 
+  it.each(['inhibited', 'silenced'])('is resolved on a slower route too, although the alert is %s', async (kind) => {
+    const routes = [{ continue: true }, { receiver: 'boss', group_interval: '5m' }]
+    const world = await open({ routes, more: { inhibit_rules: [{ source_matchers: ['host=c'], target_matchers: ['host=a'] }] } })
+    world.fire('a')
+    await world.pages(1)
+    await world.acknowledge('a')
+    await world.silence(kind === 'silenced' ? 'a' : 'c')
+    if (kind === 'inhibited') world.fire('c')
+    world.resolve('a')
+    expect(await world.pages(6)).toEqual(['resolved: -a', 'boss resolved: -a'])
+  })
+
   it('sends nothing while a time interval mutes the route', async () => {
     const more = { time_intervals: [{ name: 'later', time_intervals: [{ times: [{ start_time: '08:05', end_time: '09:00' }] }] }] }
     const world = await acknowledged({ routes: [{ mute_time_intervals: ['later'] }], more })
@@ -162,8 +174,9 @@ describe('an acknowledgement', () => {
     expect([await world.pages(2), world.active()]).toEqual([[], [0]])
   })
 
-  it('sends the resolution again if the receiver has failed', async () => {
+  it('sends the resolution again if the receiver has failed, although the alert is silenced', async () => {
     const world = await acknowledged()
+    await world.silence('a')
     world.pager.accepts = () => false
     world.resolve('a')
     await world.pages(2)
