@@ -59,8 +59,10 @@ export type AlertSilences = Readonly<{
   isAcknowledged: boolean
   /** Ids of the alert's acknowledgements that are still active, although their incident has ended. */
   ended: readonly string[]
+  /** When an acknowledged incident gave way to the current one; 0 if none did. Receivers whose last notification is older are paged. */
+  refiredAtMs: number
 }>
-const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [] }
+const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [], refiredAtMs: 0 }
 
 export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, nowMs: number): AlertSilences {
   // The first route that sees the end of an incident expires its acknowledgement, which slower routes and retries still need
@@ -69,6 +71,7 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
   const ids: string[] = []
   const ended: string[] = []
   let isAcknowledged = false
+  let refiredAtMs = 0
   for (const silence of found) {
     const state = silenceState(silence, nowMs)
     if (state === 'pending') continue
@@ -77,12 +80,17 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
       // The matchers also match alerts with more labels
       if (acknowledgement.alert.key !== alert.identity.key) continue
       if (state === 'active' && isOver(acknowledgement, alert, nowMs)) ended.push(silence.id)
-      if (!covers(acknowledgement, alert)) continue
+      if (!covers(acknowledgement, alert)) {
+        // Unlike the latest start, `startsAt` does not advance when a sender merely restarts
+        if (alert.startsAt.ms > acknowledgement.firingSinceMs)
+          refiredAtMs = Math.max(refiredAtMs, Math.min(alert.startsAt.ms, acknowledgement.endsAtMs))
+        continue
+      }
       isAcknowledged ||= state === 'active' || isResolved(alert, Math.min(acknowledgement.endsAtMs, nowMs))
     }
     if (state === 'active') ids.push(silence.id)
   }
-  return { ids: ids.sort(), isAcknowledged, ended }
+  return { ids: ids.sort(), isAcknowledged, ended, refiredAtMs }
 }
 
 /** Whether this is the acknowledged incident. An earlier start is no new incident: the other server of an HA pair has seen it first. */

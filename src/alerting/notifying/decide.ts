@@ -64,6 +64,8 @@ function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionVie
   const due = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, monotonicMs })
   const isHeldBack = due === 'repeat interval elapsed' && notifiable.every((alert) => isResolved(alert, atMs) || isHeld(alert, atMs))
   if (due !== 'none' && !isHeldBack) return due
+  // No flush has seen the end of the acknowledged incident, so the log does not show that the next one is new
+  if (entry !== null && entry.sentAtMs < snapshot.refiredAtMs) return 'new alerts added'
   const reason = isHeldBack ? 'held' : 'none'
   if (unsure === undefined || isReplaced(unsure, entry)) return reason
   if (firing.some((hash) => unsure.resolved.has(hash))) return 'new alerts added'

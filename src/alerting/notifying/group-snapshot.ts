@@ -33,6 +33,8 @@ export type GroupSnapshot = Readonly<{
   followed: readonly Alert[]
   /** Ids of the acknowledgements to expire. */
   endedAcknowledgements: readonly string[]
+  /** The latest `refiredAtMs` of the notifiable alerts that fire, as `silencesOf` returns it. */
+  refiredAtMs: number
   /** Resolved alerts of the whole group. */
   resolved: readonly Alert[]
   inhibited: readonly Readonly<{ alert: AlertIdentity; by: Inhibition }>[]
@@ -62,10 +64,11 @@ export function snapshotOf(
   const notifiable: Alert[] = []
   const followed: Alert[] = []
   const endedAcknowledgements: string[] = []
+  let refiredAtMs = 0
   const { by: mutedBy, reason: muteReason } = timeMute(group.route, intervals, nowMs)
   for (const alert of alerts) {
     const { identity } = alert
-    const { ids: by, isAcknowledged, ended } = silencesOf(alert, silences, nowMs)
+    const { ids: by, isAcknowledged, ended, refiredAtMs: refiredMs } = silencesOf(alert, silences, nowMs)
     for (const id of ended) endedAcknowledgements.push(id)
     if (mutedBy.length === 0 && (isAcknowledged || (sendsSilencedResolved && by.length > 0))) {
       followed.push(alert)
@@ -75,7 +78,11 @@ export function snapshotOf(
     if (inhibition !== null) inhibited.push({ alert: identity, by: inhibition })
     else if (mutedBy.length > 0) muted.push(identity)
     else if (by.length > 0) silenced.push({ alert: identity, by })
-    else notifiable.push(alert)
+    else {
+      notifiable.push(alert)
+      // A time in the future would stay later than the next notification, and cause another one at each flush
+      if (!isResolved(alert, nowMs) && refiredMs <= nowMs) refiredAtMs = Math.max(refiredAtMs, refiredMs)
+    }
   }
   return {
     atMs: nowMs,
@@ -83,6 +90,7 @@ export function snapshotOf(
     notifiable,
     followed,
     endedAcknowledgements,
+    refiredAtMs,
     resolved: alerts.filter((alert) => isResolved(alert, nowMs)),
     inhibited,
     silenced,

@@ -29,7 +29,7 @@ export function nextFlushMsMax({ groupIntervalMs }: Pick<Intervals, 'groupInterv
 }
 
 /** The part of a log entry that the comparison needs. */
-export type LastNotification = Readonly<{ firing: BigUint64Array; resolved: BigUint64Array; sentMonotonicMs: number }>
+export type LastNotification = Readonly<{ firing: BigUint64Array; resolved: BigUint64Array; sentAtMs: number; sentMonotonicMs: number }>
 
 export function reasonToNotify(
   last: LastNotification | null,

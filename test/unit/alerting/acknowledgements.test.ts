@@ -97,6 +97,18 @@ describe.each([
     expect(await world.pages(2)).toEqual(['firing: a'])
   })
 
+  it.each([true, false])('pages once for an outage that follows between two flushes, if acknowledged: %s', async (isAcknowledged) => {
+    const world = await open({ ...options, routes: [{ continue: true }, { receiver: 'boss', group_interval: '3m' }] })
+    world.fire('a')
+    await world.pages(2)
+    if (isAcknowledged) await world.acknowledge('a')
+    await world.clock.advance(50_000)
+    world.resolve('a')
+    await world.clock.advance(5_000)
+    world.fire('a')
+    expect((await world.pages(6)).sort()).toEqual(isAcknowledged ? ['boss firing: a', 'firing: a'] : [])
+  })
+
   it('pages for other alerts of the group, and does not resolve the group before the acknowledged alert', async () => {
     const world = await acknowledged(options)
     world.fire('b')
@@ -255,6 +267,13 @@ describe('the acknowledged incident', () => {
     expect([await pages(12, 20_000, 0), await pages(12, 0, 40_000)]).toEqual([[], []])
   })
 
+  it('ends when a restarted sender reports a later start, but pages only with the next repeat', async () => {
+    const world = await acknowledged()
+    await world.pages(1)
+    world.fire('a')
+    expect([await world.pages(6), await world.pages(3)]).toEqual([[], ['firing: a']])
+  })
+
   it.each([null, 4 * minuteMs])('of a sender without starts lasts until that cannot be heard; lifetime: %s', async (lifetimeMs) => {
     const world = await open()
     const pages = (minutes) => world.pagesWhile(minutes, () => world.post('a', null, lifetimeMs && world.clock.nowMs() + lifetimeMs))
@@ -300,7 +319,7 @@ describe('the acknowledged incident', () => {
     [1_500, 900, 900, true, true],
   ])('since %d, and an alert from %d to %d', (sinceMs, startMs, endMs, isMuted, isExpired) => {
     const found = silencesOf(alertOf(startMs, endMs), { matching: () => [silenceOf(sinceMs)] }, 1_000)
-    expect(found).toEqual({ ids: isMuted ? ['s'] : [], isAcknowledged: isMuted, ended: isExpired ? ['s'] : [] })
+    expect(found).toMatchObject({ ids: isMuted ? ['s'] : [], isAcknowledged: isMuted, ended: isExpired ? ['s'] : [] })
   })
 
   it('is recognized by comment and matchers together', () => {
