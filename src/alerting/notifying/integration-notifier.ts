@@ -133,7 +133,7 @@ export class IntegrationNotifier {
         const decision = decide({ first: forReceiver(first, known), snapshot, entry, unsure, attempts, staysFiring, ...settings })
         if (decision.kind === 'hold') {
           this.#note(group, name, snapshot, 'held', unconfirmed)
-          await this.#keepInLog(group, entry)
+          await this.#keepInLog(group, entry, staysFiring)
           return 'settled'
         }
         if (decision.kind === 'end') {
@@ -141,7 +141,7 @@ export class IntegrationNotifier {
           // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would sometimes get duplicates.
           if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(turnMs(this.#deps))
           if (snapshot.notifiable.length > 0) this.#note(group, name, snapshot, 'deduplicated', decision.why)
-          if (decision.outcome === 'settled') await this.#keepInLog(group, entry)
+          if (decision.outcome === 'settled') await this.#keepInLog(group, entry, staysFiring)
           return decision.outcome
         }
         if (!isCounted) metrics.attempted(receiver, name.groupName)
@@ -256,11 +256,13 @@ export class IntegrationNotifier {
   /**
    * Extends an entry of firing alerts that would expire before a repeat replaces it, because the alerts are held or the clock has stepped
    * ahead. Without the entry, they would be notified as new, or their resolution would be lost.
+   * @param staysFiring no repeat would restore the entry of a followed alert, so it must also outlast a muted weekend or a downtime.
    */
-  async #keepInLog({ route }: AlertGroup, entry: LoggedNotification | null): Promise<void> {
+  async #keepInLog({ route }: AlertGroup, entry: LoggedNotification | null, staysFiring: boolean): Promise<void> {
     const { clock, log } = this.#deps
-    if (entry === null || entry.firing.length === 0 || entry.expiresAtMs - clock.nowMs() >= nextFlushMsMax(route)) return
-    await log.amend(entry, logKeepMs(route, log.retentionMs))
+    const marginMs = staysFiring ? log.retentionMs : 0
+    if (entry === null || entry.firing.length === 0 || entry.expiresAtMs - clock.nowMs() >= nextFlushMsMax(route) + marginMs) return
+    await log.amend(entry, logKeepMs(route, log.retentionMs) + marginMs)
   }
 
   #recordInLog({ key, route }: AlertGroup, receiver: NotifiedReceiver, snapshot: GroupSnapshot, data: ReceiverData): Promise<void> {

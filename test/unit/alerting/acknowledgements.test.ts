@@ -186,6 +186,14 @@ describe('an acknowledgement', () => {
     expect([await world.pages(2), world.active()]).toEqual([[], [0]])
   })
 
+  it('sends the resolution after a time interval that has muted the route for longer than the log keeps an entry', async () => {
+    const more = { time_intervals: [{ name: 'later', time_intervals: [{ times: [{ start_time: '08:05', end_time: '09:30' }] }] }] }
+    const world = await acknowledged({ routes: [{ mute_time_intervals: ['later'] }], more })
+    expect(await world.pages(95)).toEqual([])
+    world.resolve('a')
+    expect(await world.pages(2)).toEqual(['resolved: -a'])
+  })
+
   it('sends the resolution again if the receiver has failed, although the alert is silenced', async () => {
     const world = await acknowledged()
     await world.silence('a')
