@@ -3,32 +3,33 @@
 /** The names that differ in at most a sixth of the letters, nearest first. */
 export function nearNames(name: string, names: readonly string[]): string[] {
   const most = Math.ceil(name.length / 6)
-  const letters = lettersOf(name)
-  // Comparing the letters in any order is much quicker than the distance, and excludes nearly all names
-  const mayBeNear = (other: string): boolean =>
-    lettersOf(other).reduce((lacking, count, i) => lacking + Math.max(0, letters[i]! - count), 0) <= most
+  const row = new Int32Array(name.length + 1)
   return names
-    .filter((one) => one !== name && Math.abs(one.length - name.length) <= most && mayBeNear(one))
-    .map((one) => [distanceOf(name, one), one] as const)
+    .filter((one) => one !== name && Math.abs(one.length - name.length) <= most)
+    .map((one) => [distanceOf(one, name, most, row), one] as const)
     .filter(([distance]) => distance <= most)
     .sort((a, b) => a[0] - b[0])
     .map(([, one]) => one)
 }
 
-/** How often each letter occurs. Other characters share the counts of letters. */
-function lettersOf(text: string): number[] {
-  const counts = new Array<number>(32).fill(0)
-  for (let i = 0; i < text.length; i++) counts[text.charCodeAt(i) & 31]!++
-  return counts
-}
-
-/** Number of letters that have to be inserted, removed or changed to make one text from the other. */
-function distanceOf(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, i) => i)
+/**
+ * Number of letters that have to be inserted, removed or changed to make one text from the other; any larger number if that exceeds `most`.
+ * A server may compare thousands of rules with thousands of names, so only the cells within `most` of the diagonal are computed.
+ * @param row scratch space, one longer than `b`.
+ */
+function distanceOf(a: string, b: string, most: number, row: Int32Array): number {
+  for (let j = 0; j <= b.length; j++) row[j] = j
   for (let i = 1; i <= a.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= b.length; j++) next.push(Math.min(next[j - 1]! + 1, row[j]! + 1, row[j - 1]! + Number(a[i - 1] !== b[j - 1])))
-    row = next
+    const first = Math.max(1, i - most)
+    let diagonal = row[first - 1]!
+    let least = (row[first - 1] = i)
+    for (let j = first; j <= Math.min(b.length, i + most); j++) {
+      const changed = diagonal + (a.charCodeAt(i - 1) === b.charCodeAt(j - 1) ? 0 : 1)
+      diagonal = row[j]!
+      row[j] = Math.min(row[j - 1]! + 1, diagonal + 1, changed)
+      least = Math.min(least, row[j]!)
+    }
+    if (least > most) return least
   }
   return row[b.length]!
 }

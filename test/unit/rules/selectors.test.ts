@@ -1,6 +1,7 @@
 // The parts of the checks of selectors that need no server. test/sim/empty-selectors.test.ts has the rest.
 import { expect, it } from 'vitest'
 import { SelectorChecks } from '../../../actors/rule-group/selector-checks.ts'
+import { nearNames } from '../../../protocols/http/similar-names.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -40,6 +41,12 @@ it.each([
 ])('%s may have become %j', (name, expected) => {
   const names = ['http_server_requests_total', 'http_request_total', 'http_responses_total', 'node_cpu_seconds_total', 'exporter_up', 'up']
   expect(renamedNames(name, names)).toEqual(expected)
+})
+
+it('suggests names with up to a sixth of the letters inserted, removed or changed, at either end, nearest first', () => {
+  const near = ['abcdefghijk', 'cdefghijkl', 'xxabcdefghijkl', 'abcdefghijklxx', 'bcdefghijklx', 'abxdefghixkl']
+  const far = ['defghijkl', 'cdefghijklxx', 'xxabcdefghij', 'axcdexghijxl', 'lkjihgfedcba']
+  expect(nearNames('abcdefghijkl', [...far, ...near.slice(1), near[0]])).toEqual(near)
 })
 
 /** Checks the rule `missing` on a storage without series. @returns its empty selectors, and the number of reads. */
