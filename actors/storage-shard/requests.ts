@@ -104,7 +104,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
   }
   const series = (request: SelectRequest, memory: MemoryAccount): Labels[] => {
     const { startMs, endMs } = request
-    const list = new SeriesList(memory, request.limit)
+    const list = new SeriesList(memory, request.limit, request.isCheck)
     for (const one of [head, ...hinted.heads()]) {
       const found = seriesInRange(one, compiled(request), startMs, endMs)
       list.add({ length: found.length, labels: (i) => one.labels(found[i]!) })
@@ -139,7 +139,7 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
       return { body: { data, truncated, warnings: [], infos: [], holds } satisfies ListResponse, transfer }
     },
     latest(request, context) {
-      for (const matchers of request.matchers) queried.exported(matchers)
+      if (request.isCheck !== true) for (const matchers of request.matchers) queried.exported(matchers)
       return latestOf(state, request, context)
     },
     lastFloats: (request, context) => ({ body: lastFloats(source(context), request) }),

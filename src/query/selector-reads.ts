@@ -12,9 +12,9 @@ export function selectorReads(queryable: Queryable, signal: AbortSignal): Series
   }
   return {
     labelTexts: (name, selection) => complete((read) => queryable.labelTexts(name, selection, read)),
-    series: (selection) => complete((read) => queryable.series(selection, read)),
+    series: (selection) => complete((read) => queryable.series({ ...selection, isCheck: true }, read)),
     latest: async (selection) =>
-      (await complete((read) => queryable.latest(selection, read))).flatMap(({ labels, times, values }) =>
+      (await complete((read) => queryable.latest({ ...selection, isCheck: true }, read))).flatMap(({ labels, times, values }) =>
         labels.map((one, i) => ({ labels: one, timeMs: times[i]!, value: values[i]! })),
       ),
   }

@@ -1,10 +1,11 @@
 // Rules whose selectors find nothing, on whole servers in virtual time.
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { channels } from '../../protocols/bus/control.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 
 const minuteMs = 60_000
 /** Long enough for the lookback, a period of the checks, and their repetition. */
@@ -194,6 +195,22 @@ describe('a lone server', { timeout: 120_000 }, () => {
     site.pages.h = 'disk_free_bytes 1\ntree_bytes 1'
     await site.pass(noticeMinutes)
     expect(await site.findings()).toMatchObject({ Rule: [{ message: 'free_bytes has ended. Did you mean disk_free_bytes?' }] })
+  })
+
+  it('reads few series of a large metric, and marks no metric as used', async () => {
+    const page = (name: string) => Array.from({ length: 1_000 }, (_, i) => `${name}{id="${i}"} 1`).join('\n')
+    const site = new Installation({ h: `${page('free_bytes')}\ntree_bytes 1` }, [group({ Rule: 'free_bytes > 1' })], {
+      intervalSeconds: 60,
+    })
+    await site.pass(5)
+    const { holders } = site.world.server('a').storage
+    const requests = vi.spyOn(holders, 'requestAll')
+    site.pages.h = 'tree_bytes 1'
+    expect(await site.reported(noticeMinutes)).toEqual(['Rule'])
+    const responses = requests.mock.settledResults.flatMap(({ value }, i) => (requests.mock.calls[i][0] === operations.latest ? value : []))
+    expect(Math.max(...responses.map(({ labels }) => labels.length))).toBe(200)
+    const [{ lastMs }] = await site.world.run(holders.requestAll(operations.queriedMetrics, ['tree_bytes', 'free_bytes']))
+    expect(lastMs.map((ms) => ms > 0)).toEqual([false, true])
   })
 
   it('keeps reporting a metric whose samples retention has removed', async () => {

@@ -6,7 +6,7 @@ import { narrowedSelector } from '../../model/scope.ts'
 import { nativeMatchers } from '../../promql/native-as-classic.ts'
 
 export type Selector = readonly Matcher[]
-/** The series of any of the selectors, in a closed range. `limit` is 0 for all. */
+/** The series of any of the selectors, in a closed range. `limit` applies to each storage worker, and is 0 for all. */
 export type Selection = Readonly<{ matchers: readonly Selector[]; startMs: number; endMs: number; limit: number }>
 export type InstantSample = Readonly<{ labels: Labels; timeMs: number; value: number }>
 
@@ -68,9 +68,14 @@ export class StoredSeries {
     return this.#reads.series({ ...this.#selection(selector, timeMs - this.lookbackMs, timeMs), limit })
   }
 
-  /** What an instant query would find. */
-  samplesAt(selector: Selector, timeMs: number): Promise<readonly InstantSample[]> {
-    return this.#reads.latest(this.#selection(selector, timeMs - this.lookbackMs, timeMs))
+  /** What an instant query would find, or a part of it. */
+  samplesAt(selector: Selector, timeMs: number, limit = 0): Promise<readonly InstantSample[]> {
+    return this.#reads.latest({ ...this.#selection(selector, timeMs - this.lookbackMs, timeMs), limit })
+  }
+
+  /** Whether an instant query would find anything. */
+  async existsAt(selector: Selector, timeMs: number): Promise<boolean> {
+    return (await this.samplesAt(selector, timeMs, 1)).length > 0
   }
 
   /** The time of the last sample or staleness marker, rounded down; null if there is none. */

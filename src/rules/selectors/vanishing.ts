@@ -49,7 +49,8 @@ async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<Expec
   const series = [...named(metric), ...targets]
   // Only some label values have ended
   if (await stored.hasSamples(series, lastMs + precisionMs)) return []
-  const [last, scrapes] = [await stored.samplesAt(series, lastMs - 1), await stored.samplesAt([...named('up'), ...targets], lastMs - 1)]
+  const last = await stored.samplesAt(series, lastMs - 1, examinedMax.series)
+  const scrapes = await stored.samplesAt([...named('up'), ...targets], lastMs - 1)
   // Pushed samples have no target
   if (scrapes.length === 0) return []
   // A counter that exists before the first failure would have a series at 0
@@ -68,24 +69,24 @@ async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<Expec
 async function steadyInstances(stored: StoredSeries, { metric, job, instances, lastMs }: Ending, firstMs: number): Promise<string[]> {
   // Once retention has removed most of the week, a metric that came and went would look steady
   if (stored.nowMs - lastMs > weekMs && lastMs - firstMs < weekMs / 7) return []
-  let steady = [...instances]
-  for (let i = 1; i <= sampledScrapes && steady.length > 0; i++) {
+  const steady = new Set(instances)
+  for (let i = 1; i <= sampledScrapes; i++) {
     const timeMs = Math.floor(firstMs + ((lastMs - 1 - firstMs) * i) / sampledScrapes)
-    const targets = ofTargets(job, steady)
-    const exposing = new Set((await stored.samplesAt([...named(metric), ...targets], timeMs)).map(instanceOf))
-    if (exposing.size === steady.length) continue
-    const up = await healthyInstances(stored, targets, timeMs)
-    steady = steady.filter((instance) => exposing.has(instance) || !up.has(instance))
+    for (const instance of steady) {
+      const target = ofTargets(job, [instance])
+      if (await stored.existsAt([...named(metric), ...target], timeMs)) continue
+      if ((await healthyInstances(stored, target, timeMs)).size > 0) steady.delete(instance)
+    }
   }
-  return steady
+  return [...steady]
 }
 
 /** The job's current metrics with a similar name that the former targets lacked. */
 async function newNamesOf(stored: StoredSeries, { metric, job, instances, lastMs }: Ending): Promise<string[]> {
   const similar = renamedNames(metric, await stored.values(metricNameLabel, [equals('job', job)]))
-  if (similar.length === 0) return []
-  const before = await stored.samplesAt([matcherOfValues(metricNameLabel, similar), ...ofTargets(job, instances)], lastMs - 1)
-  return similar.filter((name) => !before.some(({ labels }) => metricName(labels) === name))
+  const names: string[] = []
+  for (const name of similar) if (!(await stored.existsAt([...named(name), ...ofTargets(job, instances)], lastMs - 1))) names.push(name)
+  return names
 }
 
 /** The former and the new targets of the job that have one of the new names. */

@@ -30,7 +30,14 @@ import type { Gaps } from './gaps.ts'
 import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
 import type { ReadIndex } from './isolation.ts'
 
-export type SelectRequest = Readonly<{ matchers: readonly (readonly Matcher[])[]; startMs: number; endMs: number; limit: number }>
+export type SelectRequest = Readonly<{
+  matchers: readonly (readonly Matcher[])[]
+  startMs: number
+  endMs: number
+  limit: number
+  /** The server checks its own rules: any series will do within the limit, and no metric counts as used. Releases before 0.5 ignore it. */
+  isCheck?: boolean
+}>
 /** Label names, values of the label `name`, or label sets as a JSON array, at most `limit` of them. */
 export type ListRequest = SelectRequest & Readonly<{ kind: 'labelNames' | 'labelValues' | 'series'; name: string }>
 export type ListResponse = Readonly<{

@@ -21,10 +21,10 @@ export function* latestOf(state: WorkerState, request: SelectRequest, context: R
   }
 }
 
-/** The newest sample of every series in the range, unless the series has ended. */
+/** The newest sample of every series in the range, unless the series has ended. With a limit, that of any so many series. */
 function* latest(
   source: SeriesSource,
-  { matchers, startMs, endMs }: SelectRequest,
+  { matchers, startMs, endMs, limit }: SelectRequest,
   memory: MemoryAccount,
   pause: () => boolean,
 ): Steps<LatestResponse> {
@@ -41,7 +41,7 @@ function* latest(
       setBytes += bytes
     }
     const set = source.select({ matchers: selector, startMs, endMs, reserve })
-    for (let i = 0; i < set.length; i++) {
+    for (let i = 0; i < set.length && (limit === 0 || labels.length < limit); i++) {
       if ((i & 255) === 255 && pause()) yield
       set.read(i, columns)
       const last = columns.length - 1

@@ -13,9 +13,9 @@ export class SeriesList {
   readonly #found = new Map<string, Labels>()
 
   /** @param limit the number of series that the response shows; 0 for all. */
-  constructor(memory: MemoryAccount, limit: number) {
+  constructor(memory: MemoryAccount, limit: number, inAnyOrder = false) {
     this.#memory = memory
-    this.#seriesMax = limit > 0 ? Math.max(limit + 1, sortedMax) : Infinity
+    this.#seriesMax = limit > 0 ? Math.max(limit + 1, inAnyOrder ? 0 : sortedMax) : Infinity
   }
 
   add(set: Pick<SeriesSet, 'length' | 'labels'>): void {
