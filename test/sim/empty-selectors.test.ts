@@ -117,10 +117,10 @@ describe('a lone server', { timeout: 120_000 }, () => {
     const findings = await site.findings()
     const texts = Object.entries(findings).flatMap(([name, empty]) => empty.map(({ reason, message }) => `${name} ${reason}: ${message}`))
     expect(texts).toEqual([
-      'Misspelt unknown: The storage has no series load_averege. Did you mean load_average?',
-      'Labels labels: state="failed" excludes every series of disks{job="j"}. They have state "active", "spare".',
-      'Job labels: job="other" excludes every series of disks. They have job "j".',
-      'Both unknown: The storage has no series nothing.',
+      'Misspelt unknown: load_averege is unknown: the local storage has no sample of it. Did you mean load_average?',
+      'Labels labels: state="failed" excludes every series of disks{job="j"}. Their label state is "active" or "spare".',
+      'Job labels: job="other" excludes every series of disks. Their label job is "j".',
+      'Both unknown: nothing is unknown: the local storage has no sample of it.',
       'Both labels: No series of disks has a="b" and c="d".',
       'Ended ended: batch_running has ended.',
     ])
@@ -238,9 +238,9 @@ describe('a lone server', { timeout: 120_000 }, () => {
     const site = new Installation({ h: 'shared{customer="own"} 1', other: 'secret_metric 1\nshared{customer="secret"} 1' }, [rules])
     await site.pass(3)
     expect(Object.values(await site.findings()).map(([{ message }]) => message)).toEqual([
-      'The storage has no series secret_metrik.',
-      'The storage has no series secret_metric.',
-      'customer="x" excludes every series of shared. They have customer "own".',
+      'secret_metrik is unknown: the local storage has no sample of it.',
+      'secret_metric is unknown: the local storage has no sample of it.',
+      'customer="x" excludes every series of shared. Their label customer is "own".',
     ])
   })
 })

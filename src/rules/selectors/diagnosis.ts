@@ -54,7 +54,7 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   }
   const name = exactName(selector)
   const suggestion = name === '' ? '' : suggestionOf(renamedNames(name, await stored.metricNames()))
-  return { ...found, reason: 'unknown', message: `The storage has no series ${selectorText(empty)}.${suggestion}` }
+  return { ...found, reason: 'unknown', message: `${selectorText(empty)} is unknown: the local storage has no sample of it.${suggestion}` }
 }
 
 export async function stillHolds(stored: StoredSeries, { premises: { empty, sinceMs, current } }: Diagnosis): Promise<boolean> {
@@ -75,8 +75,8 @@ async function mismatchOf(stored: StoredSeries, selector: Selector, current: Sel
     if (!(await stored.isCurrent(others))) continue
     const values = await stored.values(suspect.name, others)
     const shown = values.slice(0, valuesShown).map((value) => quote(value.slice(0, valueLengthMax)))
-    const had = values.length === 0 ? `no label ${suspect.name}` : `${suspect.name} ${shown.join(', ')}`
-    return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. They have ${had}${values.length > valuesShown ? ' and others' : ''}.`
+    const had = values.length === 0 ? `They have no label ${suspect.name}` : `Their label ${suspect.name} is ${shown.join(' or ')}`
+    return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. ${had}${values.length > valuesShown ? ', among others' : ''}.`
   }
   return `No series of ${selectorText(current)} has ${suspects.map((matcher) => printMatcher(matcher)).join(' and ')}.`
 }

@@ -10,8 +10,8 @@ export function EmptySelectors({ of }: { of: readonly EmptySelectorData[] }) {
   return of.map(({ selector, message, lastSample, vanished }) => (
     <p key={selector} class={vanished === undefined ? 'hint name' : 'problem'}>
       {message}
-      {lastSample !== undefined && ` The last sample was at ${clockText(lastSample)}.`}
-      {vanished !== undefined && ` The target ${vanished.instance} of job ${vanished.job} is up.`}
+      {lastSample !== undefined && ` The last matching sample was at ${clockText(lastSample)}.`}
+      {vanished !== undefined && ` The target ${vanished.instance} of job ${vanished.job} is up, but lacks this metric.`}
     </p>
   ))
 }
