@@ -1,10 +1,11 @@
 // Rules whose selectors find nothing, on whole servers in virtual time.
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { channels } from '../../protocols/bus/control.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { operations } from '../../src/storage/shared/operations.ts'
 
 const minuteMs = 60_000
 /** Long enough for the lookback, a period of the checks, and their repetition. */
@@ -116,10 +117,10 @@ describe('a lone server', { timeout: 120_000 }, () => {
     const findings = await site.findings()
     const texts = Object.entries(findings).flatMap(([name, empty]) => empty.map(({ reason, message }) => `${name} ${reason}: ${message}`))
     expect(texts).toEqual([
-      'Misspelt unknown: The storage has no series load_averege. Did you mean load_average?',
-      'Labels labels: state="failed" excludes every series of disks{job="j"}. They have state "active", "spare".',
-      'Job labels: job="other" excludes every series of disks. They have job "j".',
-      'Both unknown: The storage has no series nothing.',
+      'Misspelt unknown: load_averege is unknown: the local storage has no sample of it. Did you mean load_average?',
+      'Labels labels: state="failed" excludes every series of disks{job="j"}. Their label state is "active" or "spare".',
+      'Job labels: job="other" excludes every series of disks. Their label job is "j".',
+      'Both unknown: nothing is unknown: the local storage has no sample of it.',
       'Both labels: No series of disks has a="b" and c="d".',
       'Ended ended: batch_running has ended.',
     ])
@@ -196,6 +197,22 @@ describe('a lone server', { timeout: 120_000 }, () => {
     expect(await site.findings()).toMatchObject({ Rule: [{ message: 'free_bytes has ended. Did you mean disk_free_bytes?' }] })
   })
 
+  it('reads few series of a large metric, and marks no metric as used', async () => {
+    const page = (name: string) => Array.from({ length: 1_000 }, (_, i) => `${name}{id="${i}"} 1`).join('\n')
+    const site = new Installation({ h: `${page('free_bytes')}\ntree_bytes 1` }, [group({ Rule: 'free_bytes > 1' })], {
+      intervalSeconds: 60,
+    })
+    await site.pass(5)
+    const { holders } = site.world.server('a').storage
+    const requests = vi.spyOn(holders, 'requestAll')
+    site.pages.h = 'tree_bytes 1'
+    expect(await site.reported(noticeMinutes)).toEqual(['Rule'])
+    const responses = requests.mock.settledResults.flatMap(({ value }, i) => (requests.mock.calls[i][0] === operations.latest ? value : []))
+    expect(Math.max(...responses.map(({ labels }) => labels.length))).toBe(200)
+    const [{ lastMs }] = await site.world.run(holders.requestAll(operations.queriedMetrics, ['tree_bytes', 'free_bytes']))
+    expect(lastMs.map((ms) => ms > 0)).toEqual([false, true])
+  })
+
   it('keeps reporting a metric whose samples retention has removed', async () => {
     const site = new Installation({ h: 'load 1' }, [group({ Rule: 'load' })], { intervalSeconds: 120, retentionMs: 3_600_000 })
     await site.pass(10)
@@ -221,9 +238,9 @@ describe('a lone server', { timeout: 120_000 }, () => {
     const site = new Installation({ h: 'shared{customer="own"} 1', other: 'secret_metric 1\nshared{customer="secret"} 1' }, [rules])
     await site.pass(3)
     expect(Object.values(await site.findings()).map(([{ message }]) => message)).toEqual([
-      'The storage has no series secret_metrik.',
-      'The storage has no series secret_metric.',
-      'customer="x" excludes every series of shared. They have customer "own".',
+      'secret_metrik is unknown: the local storage has no sample of it.',
+      'secret_metric is unknown: the local storage has no sample of it.',
+      'customer="x" excludes every series of shared. Their label customer is "own".',
     ])
   })
 })
