@@ -1,0 +1,112 @@
+// The periods in which a server or its hive was scraping, through pauses, steps of the clock and reports of other nodes.
+import { expect, it } from 'vitest'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { Uptime } from '../../../src/rules/uptime.ts'
+
+const dayMs = 86_400_000
+const entryOf = (periods, more = {}) => ({ kind: 'uptime', periods, repeated: [], receivedMs: -Infinity, isWorking: true, ...more })
+const periodsOf = (uptime) => uptime.entry(true).periods
+
+/** A server that has read these periods from its file. It has not worked yet. */
+function startedAt(nowMs, periods = []) {
+  const clock = simulatedClock(nowMs)
+  const uptime = new Uptime(clock)
+  uptime.load(entryOf(periods))
+  return { clock, uptime }
+}
+
+it.each([
+  ['a pause of 7 s', 7_000, 0, [[0, 107_000]], []],
+  ['a longer pause', 7_001, 0, [[0, 100_000], [107_001, 107_001]], []],
+  ['a step ahead', 0, 7_001, [[0, 100_000], [107_001, 107_001]], []],
+  ['a small step back', 0, -7_000, [[0, 100_000]], []],
+  ['a larger step back', 0, -7_001, [[0, 92_998], [92_999, 92_999]], [[92_999, 100_000]]],
+  ['a freeze that a step back hides', 7_001, -7_001, [[0, 99_999], [100_000, 100_000]], []],
+])('periods and repeated times after %s', async (_, pauseMs, stepMs, periods, repeated) => {
+  const { clock, uptime } = startedAt(100_000)
+  uptime.extend()
+  uptime.merge(entryOf([[0, 100_000]]))
+  await clock.advance(pauseMs)
+  clock.jumpWall(stepMs)
+  uptime.extend()
+  expect(uptime.entry(false)).toEqual(entryOf(periods, { repeated, isWorking: false }))
+}) // prettier-ignore
+
+it('the last downtime is open until the server works', () => {
+  const { uptime } = startedAt(100, [[10, 20], [50, 60]]) // prettier-ignore
+  const earlier = [{ startMs: -Infinity, endMs: 10 }, { startMs: 20, endMs: 50 }] // prettier-ignore
+  expect(uptime.downtimes()).toEqual([...earlier, { startMs: 60, endMs: Infinity }])
+  uptime.extend()
+  expect(uptime.downtimes()).toEqual([...earlier, { startMs: 60, endMs: 100 }])
+  expect([uptime.downMs(10, 20), uptime.downMs(30, 40), uptime.downMs(45, 70), uptime.downMs(0, 200)]).toEqual([0, 10, 15, 80])
+})
+
+it.each([
+  [93_000, 93_000],
+  [92_999, 100_000],
+  [107_000, 99_999],
+  [107_001, 100_000],
+])('work that another node reports until %i is joined to the present if it is recent', (reportedMs, startMs) => {
+  const { uptime } = startedAt(100_000)
+  uptime.extend(reportedMs)
+  expect(periodsOf(uptime)).toEqual([[startMs, 100_000]])
+})
+
+it.each([
+  ['touching periods', [[20, 30]], [[10, 30]]],
+  ['a period within another', [[12, 15]], [[10, 20]]],
+  ['an earlier period', [[1, 9]], [[1, 9], [10, 20]]],
+  ['nothing of the future', [[90, 110], [120, 130]], [[10, 20], [90, 100]]],
+  ['a period that begins now', [[100, 110]], [[10, 20], [100, 100]]],
+])('takes from another node %s', (_, periods, want) => {
+  const { uptime } = startedAt(100, [[10, 20]])
+  uptime.merge(entryOf(periods))
+  expect(periodsOf(uptime)).toEqual(want)
+}) // prettier-ignore
+
+it('takes the repeated times of another node only if they are ahead here too', () => {
+  const { uptime } = startedAt(100_000)
+  uptime.merge(entryOf([], { repeated: [[0, 107_000]] }))
+  expect(uptime.repeated).toEqual([])
+  uptime.merge(entryOf([], { repeated: [[0, 107_001]] }))
+  expect(uptime.repeated).toEqual([[0, 107_001]])
+})
+
+it('keeps its own repeated times through a restart, also past ones', () => {
+  const { uptime } = startedAt(100_000)
+  uptime.load(entryOf([], { repeated: [[10, 20]] }))
+  expect(uptime.repeated).toEqual([[10, 20]])
+})
+
+it('knows the last time at which any node received samples, but none in the future', () => {
+  const { uptime } = startedAt(100)
+  const after = (receivedMs) => (uptime.merge(entryOf([], { receivedMs })), uptime.receivedMs)
+  expect([50, 40, 200].map(after)).toEqual([50, 50, 100])
+})
+
+it.each([
+  ['7 s of a period', [[0, 8_000]], []],
+  ['the rest of a period', [[0, 8_001]], [[1_000, 8_001]]],
+  ['a later period', [[50_000, 60_000]], [[1_000, 1_000], [50_000, 60_000]]],
+  ['a period within a day', [[dayMs + 999, 2 * dayMs]], [[1_000, 1_000], [dayMs + 999, 2 * dayMs]]],
+  ['a period that is a day ahead', [[dayMs + 1_000, 2 * dayMs]], [[1_000, 1_000]]],
+])('the times that come again after a start before %s', (_, periods, want) => {
+  expect(startedAt(1_000, periods).uptime.repeated).toEqual(want)
+}) // prettier-ignore
+
+it('keeps 16 periods, by forgetting the oldest downtimes', () => {
+  const periods = Array.from({ length: 18 }, (_, i) => [10_000 * (i + 1), 10_000 * (i + 1) + 5])
+  expect(periodsOf(startedAt(dayMs, periods).uptime)).toEqual([[10_000, 30_005], ...periods.slice(3)])
+  expect(startedAt(0, periods).uptime.repeated).toEqual(periods.slice(2))
+})
+
+it.each([
+  [5, { startMs: -Infinity, endMs: 10 }, [[0, 5], [10, 20]]],
+  [10, undefined, [[10, 20]]],
+  [20, undefined, [[10, 20]]],
+  [30, { startMs: 20, endMs: Infinity }, [[10, 30]]],
+  [200, { startMs: 20, endMs: Infinity }, [[10, 100]]],
+])('work of an earlier program until %i shortens the downtime in which it ended', (untilMs, downtime, periods) => {
+  const { uptime } = startedAt(100, [[10, 20]])
+  expect([uptime.noteEarlierWork(untilMs), periodsOf(uptime)]).toEqual([downtime, periods])
+}) // prettier-ignore
