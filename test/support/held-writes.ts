@@ -1,15 +1,11 @@
-import type { SimulatedClock } from '../../src/ports/simulated/clock.ts'
 import type { Disk } from '../../src/ports/disk.ts'
+import type { SimulatedClock } from '../../src/ports/simulated/clock.ts'
 
-/** Makes each `writeSynced` of files that are opened from now on wait until the test lets it run. */
-export function holdWrites(disk: Disk) {
+/** While `isHolding`, each `writeSynced` waits until the test lets it run. Affects the files that are opened from now on. */
+export function holdWrites(disk: Disk, isHolding = true) {
   const held: (() => void)[] = []
-  const open = disk.open.bind(disk)
-  disk.open = (path, mode) => {
-    const file = open(path, mode)
-    return { ...file, writeSynced: (...write) => new Promise<void>((run) => held.push(run)).then(() => file.writeSynced(...write)) }
-  }
-  return {
+  const writes = {
+    isHolding,
     /** Runs the oldest write that waits, and all that follows from it. */
     async finishOne(clock: SimulatedClock): Promise<void> {
       await clock.settle()
@@ -17,4 +13,16 @@ export function holdWrites(disk: Disk) {
       await clock.settle()
     },
   }
+  const open = disk.open.bind(disk)
+  disk.open = (path, mode) => {
+    const file = open(path, mode)
+    return {
+      ...file,
+      async writeSynced(parts, position) {
+        if (writes.isHolding) await new Promise<void>((run) => held.push(run))
+        return file.writeSynced(parts, position)
+      },
+    }
+  }
+  return writes
 }

@@ -1,0 +1,122 @@
+// A pipeline whose groups the test flushes itself. All its parts are real, except for the receiver and the list of peers.
+import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
+import { Inhibitor } from '../../../src/alerting/muting/inhibition.ts'
+import { TimeIntervals } from '../../../src/alerting/muting/time-intervals.ts'
+import { Decisions } from '../../../src/alerting/notifying/decisions.ts'
+import { NotificationMetrics } from '../../../src/alerting/notifying/notification-metrics.ts'
+import { Pipeline } from '../../../src/alerting/notifying/pipeline.ts'
+import { RunningSends } from '../../../src/alerting/notifying/running-sends.ts'
+import { AlertGroup } from '../../../src/alerting/routing/alert-group.ts'
+import { Route } from '../../../src/alerting/routing/route.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { seededRng } from '../../../src/base/rng.ts'
+import { equals } from '../../../src/model/matcher.ts'
+import { momentOf } from '../../../src/model/moment.ts'
+import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { holdWrites } from '../held-writes.ts'
+import { route } from './paging.ts'
+import { draft, openNotifications, openSilences } from './shared-state.ts'
+
+/** Midnight in UTC. */
+export const startMs = 20_000 * 86_400_000
+export const busy = { kind: 'failed', retry: true, reason: 'serverError', message: 'busy' }
+export const refused = { kind: 'failed', retry: false, reason: 'clientError', message: 'refused' }
+
+/** The sum of the samples of a metric that have this suffix and, if one is given, this label value. */
+export function metricOf(registry: MetricsRegistry, name: string, { suffix = '', label = '' } = {}): number {
+  const { samples } = registry.families().find((family) => family.name === name)
+  return samples.reduce((sum, one) => sum + (one.suffix === suffix && ['', ...one.labels].includes(label) ? one.value : 0), 0)
+}
+
+/** Takes its responses from the front of `rig.responses`, each after `afterMs`, and then accepts everything at once. */
+function receiverOf(rig, index, sendResolved) {
+  function send(notification, cancel) {
+    const { afterMs = 0, ...response } = rig.responses.shift() ?? {}
+    const alerts = notification.alerts.map(({ status, labels }) => (status === 'firing' ? '+' : '-') + labels[1])
+    rig.sent.push(`${rig.clock.monotonicMs()} ${alerts.join('')}`)
+    rig.notifications.push(notification)
+    return new Promise((resolve) => {
+      if (afterMs === 0) resolve({ kind: 'sent', ...response })
+      else rig.clock.after(afterMs, () => resolve({ kind: 'sent', ...response }))
+      cancel.addEventListener('abort', () => (rig.aborted++, resolve({ ...busy, message: 'aborted' })))
+    })
+  }
+  return { integration: 'webhook', index, sendResolved, send }
+}
+
+export function flushRig({ clock = simulatedClock(startMs, promisesOnly()), position = 0, sendResolved = true, ...more } = {}) {
+  const { intervals = new Map(), inhibitRules = [], receivers = 1, routeOptions = {}, deps = {}, options = {} } = more
+  const disk = simulatedDisk(seededRng(1))
+  const rig = {
+    clock,
+    writes: holdWrites(disk, false),
+    log: openNotifications(clock, disk),
+    silences: openSilences(clock, { disk }),
+    inhibitor: new Inhibitor(inhibitRules),
+    sends: new RunningSends(clock, () => `peer ${position}`),
+    peer: { position: () => position, settled: Promise.resolve(), members: () => ['a', 'b', 'c'] },
+    decisions: new Decisions(),
+    registry: new MetricsRegistry(),
+    responses: [],
+    /** `500 +a-b`: at 500 ms, a request said that a is firing and b is resolved. */
+    sent: [],
+    notifications: [],
+    aborted: 0,
+    events: [],
+    logged: [],
+  }
+  const { log, silences, inhibitor, sends, peer, decisions } = rig
+  const logger = { ...silentLogger, warn: () => rig.logged.push('warn'), error: () => rig.logged.push('error') }
+  const events = { record: (event) => rig.events.push(event), idOf: () => 'id' }
+  const metrics = new NotificationMetrics(rig.registry, false)
+  const integrations = Array.from({ length: receivers }, (_, index) => receiverOf(rig, index, sendResolved))
+  const pipeline = new Pipeline(
+    { clock, random: { next: () => 0.3 }, logger, metrics, log, peer, peerTimeoutMs: 15_000, sends, decisions, events, ...deps },
+    { inhibitor, intervals: new TimeIntervals(intervals), silences, receivers: new Map([['team', integrations]]), routeLabels: () => [], ...options },
+  ) // prettier-ignore
+  const [child] = new Route(route({ receiver: 'team', routes: [{ ...route(), ...routeOptions }] })).routes
+  const group = new AlertGroup(child, [])
+
+  /** Adds or updates alerts: `+a` fires for a day, `-a` has just ended, and `?a` is held. */
+  function put(alerts: string, into = group) {
+    for (const [, state, name] of alerts.matchAll(/(.)(.)/g)) {
+      const identity = [...into.alerts()].find((one) => one.identity.name === name)?.identity ?? new AlertIdentity(['alertname', name])
+      const endsAt = momentOf(clock.nowMs() + (state === '-' ? 0 : 86_400_000))
+      const alert = { identity, annotations: [], startsAt: momentOf(startMs), endsAt, updatedAtMs: clock.nowMs(), generatorUrl: '' }
+      into.add({ ...alert, ...(state === '?' && { confirmedUntilMs: 0 }) })
+      inhibitor.add(alert)
+    }
+  }
+
+  /** Puts these alerts, begins a flush, and lets this much time pass. The result gets the time at which the flush has ended. */
+  async function flush(alerts = '', forMs = 0, of = group) {
+    put(alerts, of)
+    const result = { endedMs: null }
+    void pipeline.flush(of).then(() => (result.endedMs = clock.monotonicMs()))
+    await clock.advance(forMs)
+    return result
+  }
+
+  return Object.assign(rig, {
+    pipeline,
+    group,
+    put,
+    flush,
+    /** Flushes a new group with one firing alert. */
+    flushOther: (name, forMs = 0) => flush(`+${name}`, forMs, new AlertGroup(child, ['alertname', name])),
+    silence: (name) => silences.set(draft(clock, { matcherSets: [[equals('alertname', name)]] })),
+    entry: (key = group.key) => log.lookUp(key, { groupName: 'team', integration: 'webhook', index: 0 }),
+    decided: () => decisions.ofGroup(group.key).map(({ kind, alerts }) => `${kind} ${alerts.map(({ name }) => name).join('')}`),
+    metric: (name, filter) => metricOf(rig.registry, `alertmanager_${name}`, filter),
+  })
+}
+
+/** Two peers that share their notification logs and announce their requests. */
+export function twoPeers(options = {}) {
+  const first = flushRig(options)
+  const second = flushRig({ ...options, clock: first.clock, position: 1 })
+  for (const state of ['log', 'sends']) first[state].broadcast = (data) => second[state].merge(data, false)
+  return [first, second]
+}

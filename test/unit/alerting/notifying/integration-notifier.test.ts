@@ -1,0 +1,320 @@
+// The attempts to notify one integration: retries, deadlines, pauses, other peers and lost responses.
+import { describe, expect, it } from 'vitest'
+import { busy, flushRig, refused, twoPeers } from '../../../support/alertmanager/flushes.ts'
+
+const hangs = { afterMs: 1e9 }
+const brief = { routeOptions: { groupIntervalMs: 1_000 } }
+const pause = (waitMs) => ({ ...busy, waitMs })
+const failures = (rig, label) => rig.metric('notifications_failed_total', { label })
+
+describe('retries', () => {
+  it('wait half as long again each time, up to a minute, until group_interval is over', async () => {
+    const rig = flushRig()
+    rig.responses.push(...Array(20).fill(busy))
+    const flush = await rig.flush('+a', 300_000)
+    const times = rig.sent.map((line) => Number.parseFloat(line))
+    // The rig's random number makes each wait a fifth shorter than its average
+    const waits = times.slice(1).map((timeMs, i) => Math.round((timeMs - times[i]) / 0.8))
+    expect([waits.slice(0, 3), waits.slice(-2), waits.length]).toEqual([[500, 750, 1_125], [60_000, 60_000], 16]) // prettier-ignore
+    expect([flush.endedMs, failures(rig, 'serverError')]).toEqual([times.at(-1), 1])
+  })
+
+  it.each([
+    [8_599, ['0 +a', '8999 +a'], 8_999],
+    [8_600, ['0 +a'], 8_600],
+  ])('need a second before the end, which is at least ten seconds away: failure after %i ms', async (afterMs, sent, endedMs) => {
+    const rig = flushRig(brief)
+    rig.responses.push({ ...busy, afterMs })
+    const flush = await rig.flush('+a', 10_000)
+    expect([rig.sent, flush.endedMs]).toEqual([sent, endedMs])
+  })
+
+  it('count as one notification, and log each error once', async () => {
+    const rig = flushRig()
+    await rig.clock.advance(1_000)
+    rig.responses.push(busy, busy, { ...busy, message: 'other' }, { afterMs: 2_000, fallback: { reason: 'refused', message: 'too long' } })
+    await rig.flush('+a', 10_000)
+    const counts = ['notifications_total', 'notification_requests_total', 'notification_requests_failed_total', 'notifications_failed_total']
+    expect(counts.map((name) => rig.metric(name))).toEqual([1, 4, 3, 0])
+    expect([rig.metric('notification_latency_seconds', { suffix: '_sum' }), rig.logged]).toEqual([2, ['warn', 'warn']])
+    const reasons = rig.decisions.ofGroup(rig.group.key).map(({ why }) => why)
+    expect(reasons).toEqual(['busy', 'other', 'first notification, as plain text after: too long'])
+    expect(rig.registry.families().find(({ name }) => name.includes('fallbacks')).samples).toMatchObject([{ value: 1 }])
+  })
+
+  it('end when another peer has notified, even of other alerts', async () => {
+    const [first, second] = twoPeers()
+    second.responses.push(busy)
+    await second.flush('+a+b', 15_000)
+    await first.flush('+a', 1_000)
+    expect(second.sent).toEqual(['15000 +a+b'])
+  })
+})
+
+describe('the end of a request', () => {
+  it('comes with the end of its flush', async () => {
+    const rig = flushRig(brief)
+    await rig.clock.advance(1_000)
+    rig.responses.push(hangs)
+    expect([await rig.flush('+a', 20_000), rig.aborted]).toEqual([{ endedMs: 11_000 }, 1])
+  })
+
+  it('comes when the pipeline is cut, and not when it leaves', async () => {
+    const rig = flushRig()
+    rig.responses.push(hangs)
+    const flush = await rig.flush('+a')
+    rig.pipeline.leave()
+    await rig.clock.advance(1_000)
+    rig.pipeline.cut()
+    await rig.clock.settle()
+    expect([flush.endedMs, failures(rig, 'contextCanceled'), rig.logged]).toEqual([1_000, 1, ['error']])
+  })
+
+  it('leaves nothing that could abort it later', async () => {
+    const rig = flushRig(brief)
+    await rig.flush('+a', 20_000)
+    rig.pipeline.cut()
+    expect(rig.aborted).toBe(0)
+  })
+
+  it('a stop ends the wait for a retry', async () => {
+    const rig = flushRig()
+    rig.responses.push(busy)
+    const flush = await rig.flush('+a', 100)
+    rig.pipeline.cut()
+    await rig.clock.advance(1_000)
+    expect([flush.endedMs, rig.sent, rig.decisions.ofGroup(rig.group.key)]).toMatchObject([100, ['0 +a'], [{ times: 1 }]])
+  })
+
+  it('no request begins after a stop, at whichever step of the flush it comes', async () => {
+    for (let steps = 0, sent = 0; sent === 0; steps++) {
+      const rig = flushRig()
+      void rig.flush('+a')
+      for (let i = 0; i < steps; i++) await Promise.resolve()
+      sent = rig.sent.length
+      rig.pipeline.leave()
+      await rig.clock.settle()
+      expect(rig.sent).toHaveLength(sent)
+    }
+  })
+})
+
+describe('a receiver that requests a pause', () => {
+  it.each([
+    ['gets it, and the same alerts after a short one', pause(999), '999 +a'],
+    ['gets the current alerts after a second', pause(1_000), '1000 +a+b'],
+    ['gets it instead of the usual wait', pause(100), '100 +a'],
+    ['gets half a second if it names no time', { ...busy, reason: 'rateLimited' }, '500 +a'],
+  ])('%s', async (_, response, retry) => {
+    const rig = flushRig()
+    rig.responses.push(response)
+    await rig.flush('+a')
+    rig.put('+b')
+    await rig.clock.advance(2_000)
+    expect(rig.sent).toEqual(['0 +a', retry])
+  })
+
+  it.each([
+    ['a temporary failure', busy],
+    ['a final refusal', { ...refused, waitMs: 5_000 }],
+  ])('%s delays no other group', async (_, response) => {
+    const rig = flushRig()
+    rig.responses.push(response)
+    await rig.flush('+a')
+    await rig.flushOther('b')
+    expect(rig.sent).toEqual(['0 +a', '0 +b'])
+  })
+
+  it('gets retries before new notifications, one at first and more with each success', async () => {
+    const rig = flushRig()
+    rig.responses.push({ ...pause(5_000), afterMs: 100 }, pause(5_000), ...Array(4).fill({ afterMs: 10 }))
+    for (const name of 'abcd') await rig.flushOther(name)
+    await rig.clock.advance(6_000)
+    expect(rig.sent.slice(2)).toEqual(['5100 +a', '5110 +b', '5110 +c', '5120 +d'])
+  })
+
+  it('fails the notifications that cannot wait so long', async () => {
+    const rig = flushRig(brief)
+    rig.responses.push(pause(9_000))
+    const flushes = [await rig.flushOther('b'), await rig.flush('+a')]
+    expect([rig.sent, flushes, rig.decided()]).toEqual([['0 +b'], [{ endedMs: 0 }, { endedMs: 0 }], ['failed a']])
+    expect([failures(rig, 'serverError'), failures(rig, 'rateLimited')]).toEqual([1, 1])
+  })
+
+  it.each([
+    ['the first peer goes on at once', 0, 5_000],
+    ['a later peer leaves it to the earlier one for a turn', 1, 20_000],
+  ])('and is notified by another peer meanwhile: %s', async (_, position, nextMs) => {
+    const [other, rig] = twoPeers()
+    rig.peer.position = () => 0
+    rig.responses.push(pause(5_000))
+    await rig.flush('+a', 100)
+    await rig.flushOther('b')
+    rig.peer.position = () => position
+    await other.flush('+a', 30_000)
+    expect(rig.sent).toEqual(['0 +a', `${nextMs} +b`])
+  })
+
+  it.each([
+    ['without a pause', [], 1, '16000 +b'],
+    ['if this peer has notified itself', [pause(1), {}], 0, '16000 +b'],
+  ])('a later peer does not pause for a notification that is no longer needed %s', async (_, responses, byOthers, sent) => {
+    const [other, rig] = twoPeers()
+    rig.peer.position = () => 0
+    rig.responses.push(...responses)
+    if (byOthers === 0) await rig.flush('+a')
+    await rig.clock.advance(999)
+    rig.peer.position = () => 1
+    await rig.flush('+a', 1)
+    if (byOthers > 0) await other.flush('+a')
+    await rig.clock.advance(15_000)
+    rig.peer.position = () => 0
+    await rig.flushOther('b')
+    expect(rig.sent.at(-1)).toBe(sent)
+  })
+})
+
+describe('while an earlier peer is sending', () => {
+  async function bothFlush(responses, options) {
+    const [first, second] = twoPeers(options)
+    first.responses.push(...responses)
+    await first.flush('+a')
+    return [first, second, await second.flush('+a', 20_000)]
+  }
+
+  it('the next one waits for its result', async () => {
+    const [first, second] = await bothFlush([{ afterMs: 30_000 }])
+    await first.clock.advance(30_000)
+    expect([second.sent, second.decided()]).toEqual([[], ['waiting a', 'waiting a', 'deduplicated a']])
+  })
+
+  it('the next one sends the current alerts a short turn after the last lease, with all its time', async () => {
+    const [first, second, flush] = await bothFlush([hangs], { routeOptions: { groupIntervalMs: 30_000 } })
+    first.sends.broadcast = () => {}
+    second.put('+b')
+    second.responses.push(hangs)
+    await first.clock.advance(60_000)
+    expect([second.sent, flush.endedMs]).toEqual([['27000 +a+b'], 57_000])
+  })
+
+  it('the next one waits at most 45 seconds and a short turn', async () => {
+    const [first, second] = await bothFlush([hangs, hangs])
+    await first.flush('', 50_000)
+    expect(second.sent).toEqual(['63000 +a'])
+  })
+
+  it('the next one also waits for the cluster to settle', async () => {
+    const [first, second] = await bothFlush([{ ...refused, afterMs: 21_000 }])
+    second.peer.settled = first.clock.sleep(20_000)
+    await first.clock.advance(30_000)
+    expect(second.sent).toEqual(['40000 +a'])
+  })
+
+  it('a stop ends the wait, and nothing has failed', async () => {
+    const [, second, flush] = await bothFlush([hangs])
+    second.pipeline.leave()
+    await second.clock.settle()
+    expect([flush.endedMs, second.sent, second.logged]).toEqual([20_000, [], []])
+  })
+
+  it.each([
+    [14_599, true],
+    [14_600, false],
+  ])('only attempts that begin within its turn are announced: failure after %i ms', async (afterMs, isAnnounced) => {
+    const [first, second] = twoPeers()
+    await first.clock.advance(1_000)
+    first.responses.push({ ...busy, afterMs }, hangs)
+    await first.flush('+a', 10_000)
+    await second.flush('+a', 15_000)
+    expect(second.sent).toEqual(isAnnounced ? [] : ['26000 +a'])
+  })
+
+  it.each([
+    [true, 1, []],
+    [false, 1, ['15000 +a+b']],
+    [true, 0, ['15000 +a+b']],
+  ])('a backup with the same alerts (%s, position %i) leaves further changes to the next flush', async (sharesAlerts, position, sent) => {
+    const [first, second] = twoPeers()
+    Object.assign(second.peer, { sharesAlerts, position: () => position })
+    first.responses.push({ afterMs: position === 0 ? 11_500 : 100 })
+    await first.flush('+a', position === 0 ? 1_000 : 0)
+    await second.flush('+a+b', 30_000)
+    expect(second.sent).toEqual(sent)
+  })
+})
+
+describe('the notification log', () => {
+  const hourly = { routeOptions: { repeatIntervalMs: 3_600_000 } }
+
+  it.each([
+    ['a notification', true, '+a+b', 0, 'sent ab'],
+    ['an end that the receiver does not want', false, '-a', 0, 'deduplicated a'],
+    ['the entry of held alerts, if it would expire', true, '?a', 6_000_001, 'held a'],
+  ])('has %s before the flush ends', async (_, sendResolved, alerts, afterMs, decided) => {
+    const rig = flushRig({ ...hourly, sendResolved })
+    await rig.flush('+a', afterMs)
+    rig.writes.isHolding = true
+    const flush = await rig.flush(alerts)
+    expect(flush.endedMs).toBe(null)
+    await rig.writes.finishOne(rig.clock)
+    expect([flush.endedMs, rig.decided().at(-1), rig.entry().expiresAtMs - rig.clock.nowMs()]).toEqual([afterMs, decided, 7_200_000])
+  })
+
+  it.each([
+    ['+a', 6_000_000, 0],
+    ['+a', 6_000_001, null],
+    ['-a', 6_000_001, 0],
+  ])('an entry of %s is extended if a step of %i ms would let it expire before the next flush', async (alerts, stepMs, endedMs) => {
+    const rig = flushRig(hourly)
+    await rig.flush('+a')
+    await rig.flush(alerts)
+    rig.clock.jumpWall(stepMs)
+    rig.writes.isHolding = true
+    expect(await rig.flush(alerts)).toEqual({ endedMs })
+  })
+
+  it("keeps the receiver's data for the notifications of one incident", async () => {
+    const rig = flushRig()
+    rig.responses.push({ data: { thread: '1' } })
+    for (const alerts of ['+a', '+b', '-a-b', '+a']) await rig.flush(alerts)
+    expect(rig.notifications.map(({ data }) => data.thread)).toEqual([undefined, '1', '1', undefined])
+  })
+
+  it('names muted alerts only if it is configured to', async () => {
+    const rig = flushRig()
+    await rig.silence('b')
+    await rig.flush('+a+b')
+    expect(rig.entry().muted?.length ?? 0).toBe(0)
+  })
+})
+
+it.each([
+  [true, '+a-b', 1],
+  [false, '+a', 0],
+])('with send_resolved %s, notification and event have the same alerts', async (sendResolved, alerts, resolved) => {
+  const rig = flushRig({ sendResolved })
+  await rig.silence('c')
+  await rig.flush('+a-b+c')
+  const { firingAlerts, resolvedAlerts = [], mutedAlerts } = rig.events.find((event) => 'notification' in event).notification
+  expect([rig.sent, firingAlerts.length, resolvedAlerts.length, mutedAlerts.length]).toEqual([[`0 ${alerts}`], 1, resolved, 1])
+})
+
+// `!` marks a flush whose response is lost
+it.each([
+  ['the end of each alert that may have arrived is sent', true, '+a! +b! -a-b', '+a +a+b -a-b'],
+  ['a receiver without send_resolved gets no end', false, '+a +b! -b', '+a +a+b'],
+  ['an alert whose end may have arrived is sent when it fires again', true, '+a -a! +a', '+a -a +a'],
+  ['an end is sent once', true, '+a +b! -b -b', '+a +a+b +a-b'],
+  ['an alert that has left a muted group is forgotten', true, '+q! ~ -q ~ -q', '+q'],
+  ['one that is still in the group is not', true, '+q! ~ +q ~ -q', '+q -q'],
+])('after a lost response, %s', async (_, sendResolved, script, want) => {
+  const rig = flushRig({ sendResolved })
+  let silence = null
+  for (const step of script.split(' ')) {
+    await rig.clock.advance(1)
+    if (step.endsWith('!')) rig.responses.push({ ...refused, unsure: true })
+    if (step !== '~') await rig.flush(step.replace('!', ''))
+    else silence = await (silence === null ? rig.silence('q') : rig.silences.expire(silence))
+  }
+  expect(rig.sent.map((line) => line.split(' ')[1]).join(' ')).toBe(want)
+})
