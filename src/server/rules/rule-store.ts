@@ -179,7 +179,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#timer = null
     this.#publishUptime()
     await Promise.all([this.#waiting, this.#peer?.close()])
-    await this.#file?.compact().catch(() => {})
+    // Closing the file waits for the rewrite
+    this.#file?.compact().catch(() => {})
     await this.#file?.close()
   }
 
