@@ -104,6 +104,12 @@ describe('evaluations', () => {
     expect(alertsOf(rule)).toEqual([firing(20, { activeAtMs: 20, firedAtMs: 20, value: 20 })])
   })
 
+  it('the name of a tenant is never a template', async () => {
+    const rule = new AlertingRule(ruleOf().options, [], ['team', '{{ 1 }}'])
+    await evaluate(rule, 10, 'a')
+    expect(alertsOf(rule)[0].labels.at(-1)).toBe('{{ 1 }}')
+  })
+
   it('the value of a histogram is 0', async () => {
     const vector = { ...vectorOf([{ job: 'a' }, 5], [{ job: 'b' }, 5]), histograms: [{}, null] }
     const alerts = await ruleOf().alertsIn(vector, { timeMs: 0 })
@@ -273,6 +279,12 @@ describe('memory', () => {
     const rule = ruleOf(long, [firing(0, long)], roomFor(2 * leastBytes + spareBytes))
     await evaluate(rule, 10, 'b', { lacks: [], isSureWhereSeen: true })
     expect([lengthsOf(rule), rule.omissions.shortenedTo]).toEqual([[length, length], length])
+  })
+
+  it('each annotation of an alert gets an equal share', async () => {
+    const rule = ruleOf({ annotations: [...long.annotations, 'title', 'x'] }, [], roomFor(alertBytes + 2 * 2 * 1_024))
+    await evaluate(rule, 10, 'a')
+    expect(lengthsOf(rule)).toEqual([1_024])
   })
 
   it('an annotation that has become short is not reported as shortened, and names never are', async () => {

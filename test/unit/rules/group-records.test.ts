@@ -151,6 +151,26 @@ describe('loading', () => {
     expect(await second.evaluate('ab')).toEqual(['ba'])
   })
 
+  it('a rule that has loaded the records of two nodes writes the alerts of both', async () => {
+    const hive = hiveOf()
+    const [first, second] = [hive.open(), hive.open()]
+    await first.evaluate('a')
+    const third = hive.open()
+    await second.rule.alerting.evaluate(vectorOf([{ job: 'b' }, 0]), { timeMs: startMs, limit: 0 })
+    second.group.save(second.rule, startMs)
+    hive.written.length = 0
+    expect(await third.evaluate('ab')).toEqual(['ab'])
+  })
+
+  it('a rule keeps its alerts when a node of an older release joins, and its record no longer counts', async () => {
+    const hive = hiveOf()
+    const { evaluate, jobs } = hive.open()
+    await evaluate('a')
+    hive.hasOlderNodes = true
+    await evaluate('a', 10_000)
+    expect(jobs()).toBe('a')
+  })
+
   it('a rule does not load what it has written itself', async () => {
     const { rule, evaluate } = hiveOf().open()
     await evaluate('a')
@@ -182,6 +202,16 @@ describe('the end of a group', () => {
     group.close()
     expect(hive.written.splice(0).map(({ slotMs }) => slotMs)).toEqual(want)
     expect(await evaluate('b', 10_000)).toEqual([])
+  })
+
+  it('loads nothing when it is closed again', async () => {
+    const hive = hiveOf()
+    const { group, evaluate, jobs } = hive.open()
+    await evaluate('')
+    group.close()
+    await hive.open().evaluate('a', 10_000)
+    group.close()
+    expect(jobs()).toBe('')
   })
 
   it('writes changes that are not recorded yet', async () => {

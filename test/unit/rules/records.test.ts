@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { packRecord, unpackRecord } from '../../../protocols/bus/rule-records.ts'
 import { pendingAlert } from '../../../src/rules/alerting-rule.ts'
-import { addressesOf, RuleRecords } from '../../../src/rules/records.ts'
+import { addressesOf, addressSteps, RuleRecords } from '../../../src/rules/records.ts'
 
 const mebibyte = 1 << 20
 /** `g1` is the rule in group g with expression 1. */
@@ -32,6 +32,8 @@ describe('addresses', () => {
     const group = { labels: [], rules: [down, { ...down, name: 'Up' }, down] }
     expect(addressesOf(group, 'g')).toBe(addressesOf(group, 'g'))
     expect(addressesOf(group, 'h').map(({ place }) => place)).toEqual(['h;0', 'h;0', 'h;1'])
+    // A reload may pause after each rule
+    expect([...addressSteps(group, 'i')]).toHaveLength(3)
   })
 })
 
@@ -61,6 +63,15 @@ describe('after a reload', () => {
       return records.find(rule('g1'), null)?.id
     })
     expect(found).toEqual([7, undefined])
+  })
+
+  it('a rule gets the newest of several records, and keeps it when another one is written', () => {
+    const records = new RuleRecords()
+    records.configure([rule('g1')])
+    for (const one of [entry('h1', 7, 1), entry('i1', 8, 2)]) records.merge(one)
+    expect(records.find(rule('g1'), null).id).toBe(8)
+    records.merge(entry('h1', 7, 3))
+    expect(records.find(rule('g1'), null).id).toBe(8)
   })
 
   it('a record is continued while a configured rule has it', () => {
@@ -167,6 +178,8 @@ describe('limits', () => {
     for (const one of [entry('g1', 1, 5), entry('h2', 2, 9), entry('i3', 3, 10)]) records.merge(one)
     records.sweep(10)
     expect(idsOf(records)).toEqual([1, 3])
+    records.sweep(11)
+    expect(idsOf(records)).toEqual([1])
     records.configure([rule('g1', 'Without a record')])
     records.sweep(11)
     expect([idsOf(records), records.hasRules]).toEqual([[], true])

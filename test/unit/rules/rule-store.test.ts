@@ -73,11 +73,11 @@ describe('alerts', () => {
   it('do not overtake those that still wait', async () => {
     const { store, clock } = serverOf()
     const sent = []
+    const send = (number) => store.whenDurable(() => (sent.push(number), number < 3 && send(number + 3)))
     write(store, 1)
-    store.whenDurable(() => store.whenDurable(() => sent.push('third')))
-    store.whenDurable(() => sent.push('second'))
+    for (const number of [0, 1, 2]) send(number)
     await clock.settle()
-    expect(sent).toEqual(['second', 'third'])
+    expect(sent).toEqual([0, 1, 2, 3, 4, 5])
   })
 
   it('wait one second for a disk that hangs, also after a task has failed', async () => {
@@ -287,9 +287,19 @@ describe('in a hive', () => {
 
   it('an exchange of recent changes leaves out older records', () => {
     const [here, there] = hiveOf().nodes
-    for (const slotMs of [1, 2]) write(here.store, slotMs, slotMs)
+    for (const slotMs of [1, 2, 3]) write(here.store, slotMs, slotMs)
     there.store.merge(here.store.encode(2))
-    expect(versionsOf(there.store)).toEqual([2])
+    expect(versionsOf(there.store)).toEqual([2, 3])
+  })
+
+  it('a node that joins gets the records at the next poll, which delays no rule', async () => {
+    const hive = hiveOf()
+    const joining = hive.table.nodes.pop()
+    const [here, there] = await hive.start()
+    write(here.store, 1)
+    hive.table.nodes.push(joining)
+    await hive.clock.advance(900)
+    expect([versionsOf(there.store), there.store.whenCurrent(), there.store.resumedMs]).toEqual([[1], undefined, startMs])
   })
 
   it('a rule gets no record of a namesake that only another node has', () => {

@@ -1,6 +1,6 @@
 // One flush of a group: what it waits for, and what it leaves in the group, the notification log and the records of decisions.
 import { describe, expect, it } from 'vitest'
-import { equals } from '../../../../src/model/matcher.ts'
+import { readMatchers } from '../../../../src/alerting/matching/matchers.ts'
 import { flushRig, refused, twoPeers } from '../../../support/alertmanager/flushes.ts'
 import { notification } from '../../../support/alertmanager/shared-state.ts'
 
@@ -8,7 +8,8 @@ const minutes = (startMinute, endMinute) => [
   { times: [{ startMinute, endMinute }], weekdays: null, daysOfMonth: null, months: null, years: null, location: '' },
 ]
 const intervals = new Map([['night', minutes(0, 10)], ['day', minutes(20, 60)]]) // prettier-ignore
-const inhibitRules = [{ name: '', sourceMatchers: [equals('alertname', 's')], targetMatchers: [equals('alertname', 'i')], equal: [] }]
+const matchers = (text) => readMatchers(text, 'fallback').matchers
+const inhibitRules = [{ name: '', sourceMatchers: matchers('alertname=s'), targetMatchers: matchers('alertname=i'), equal: [] }]
 const namesIn = (group) => Array.from(group.alerts(), ({ identity }) => identity.name).join('')
 
 describe('waiting', () => {
@@ -160,7 +161,7 @@ describe('muted alerts', () => {
 })
 
 describe('a route whose key has changed since release 0.3', () => {
-  const routeOptions = { matchers: [equals('team', 'old')], keyMatchers: [equals('team', 'new')] }
+  const routeOptions = { matchers: matchers('team=old'), keyMatchers: matchers('team=new') }
 
   it.each([
     ['open', [1n], '{}/{team="old"}:{}'],

@@ -148,7 +148,7 @@ describe('a disk that fails', () => {
   it('keeps the old file in use if only the draft cannot be written', async () => {
     const disk = newDisk()
     const { file, add, openFiles } = stateOn(disk)
-    disk.failing = failing('write', `${path}.new`)
+    disk.failing = failing('sync', `${path}.new`)
     await expect(file.compact()).rejects.toThrow('input/output error')
     expect([await add(1), openFiles.size, disk.list('/data')]).toEqual([true, 1, ['state']])
   })
