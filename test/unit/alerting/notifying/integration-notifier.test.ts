@@ -34,7 +34,12 @@ describe('retries', () => {
     await rig.clock.advance(1_000)
     rig.responses.push(busy, busy, { ...busy, message: 'other' }, { afterMs: 2_000, fallback: { reason: 'refused', message: 'too long' } })
     await rig.flush('+a', 10_000)
-    const counts = ['notifications_total', 'notification_requests_total', 'notification_requests_failed_total', 'notifications_failed_total']
+    const counts = [
+      'notifications_total',
+      'notification_requests_total',
+      'notification_requests_failed_total',
+      'notifications_failed_total',
+    ]
     expect(counts.map((name) => rig.metric(name))).toEqual([1, 4, 3, 0])
     expect([rig.metric('notification_latency_seconds', { suffix: '_sum' }), rig.logged]).toEqual([2, ['warn', 'warn']])
     const reasons = rig.decisions.ofGroup(rig.group.key).map(({ why }) => why)
@@ -101,17 +106,18 @@ describe('the end of a request', () => {
 
 describe('a receiver that requests a pause', () => {
   it.each([
-    ['gets it, and the same alerts after a short one', pause(999), '999 +a'],
-    ['gets the current alerts after a second', pause(1_000), '1000 +a+b'],
-    ['gets it instead of the usual wait', pause(100), '100 +a'],
-    ['gets half a second if it names no time', { ...busy, reason: 'rateLimited' }, '500 +a'],
+    ['gets it, and the same alerts after a short one', pause(999), '1099 +a'],
+    ['gets the current alerts after a second', pause(1_000), '1100 +a+b'],
+    ['gets it instead of the usual wait', pause(100), '200 +a'],
+    ['gets half a second if it names no time', { ...busy, reason: 'rateLimited' }, '600 +a'],
   ])('%s', async (_, response, retry) => {
     const rig = flushRig()
+    await rig.clock.advance(100)
     rig.responses.push(response)
     await rig.flush('+a')
     rig.put('+b')
     await rig.clock.advance(2_000)
-    expect(rig.sent).toEqual(['0 +a', retry])
+    expect(rig.sent).toEqual(['100 +a', retry])
   })
 
   it.each([
@@ -133,6 +139,16 @@ describe('a receiver that requests a pause', () => {
     expect(rig.sent.slice(2)).toEqual(['5100 +a', '5110 +b', '5110 +c', '5120 +d'])
   })
 
+  it.each([
+    ['leaves time for a retry that the usual wait would not', [{ ...pause(100), afterMs: 8_800 }], ['0 +a', '8900 +a']],
+    ['does not lengthen the next usual wait', [pause(100), busy], ['0 +a', '100 +a', '500 +a']],
+  ])('a short pause %s', async (_, responses, sent) => {
+    const rig = flushRig(brief)
+    rig.responses.push(...responses)
+    await rig.flush('+a', 10_000)
+    expect(rig.sent).toEqual(sent)
+  })
+
   it('fails the notifications that cannot wait so long', async () => {
     const rig = flushRig(brief)
     rig.responses.push(pause(9_000))
@@ -147,30 +163,31 @@ describe('a receiver that requests a pause', () => {
   ])('and is notified by another peer meanwhile: %s', async (_, position, nextMs) => {
     const [other, rig] = twoPeers()
     rig.peer.position = () => 0
-    rig.responses.push(pause(5_000))
+    rig.responses.push(pause(5_000), { afterMs: 10 })
     await rig.flush('+a', 100)
-    await rig.flushOther('b')
+    for (const name of 'bc') await rig.flushOther(name)
     rig.peer.position = () => position
     await other.flush('+a', 30_000)
-    expect(rig.sent).toEqual(['0 +a', `${nextMs} +b`])
+    expect(rig.sent).toEqual(['0 +a', `${nextMs} +b`, `${nextMs + 10} +c`])
   })
 
-  it.each([
-    ['without a pause', [], 1, '16000 +b'],
-    ['if this peer has notified itself', [pause(1), {}], 0, '16000 +b'],
-  ])('a later peer does not pause for a notification that is no longer needed %s', async (_, responses, byOthers, sent) => {
+  it('a later peer makes no such pause if the receiver has requested none', async () => {
     const [other, rig] = twoPeers()
-    rig.peer.position = () => 0
-    rig.responses.push(...responses)
-    if (byOthers === 0) await rig.flush('+a')
-    await rig.clock.advance(999)
-    rig.peer.position = () => 1
     await rig.flush('+a', 1)
-    if (byOthers > 0) await other.flush('+a')
-    await rig.clock.advance(15_000)
+    await other.flush('+a', 14_999)
     rig.peer.position = () => 0
     await rig.flushOther('b')
-    expect(rig.sent.at(-1)).toBe(sent)
+    expect(rig.sent).toEqual(['15000 +b'])
+  })
+
+  it('nor if it has notified the receiver itself', async () => {
+    const rig = flushRig({ position: 1 })
+    rig.responses.push(pause(1))
+    await rig.flush('+a', 20_000)
+    await rig.flush('+a', 15_000)
+    rig.peer.position = () => 0
+    await rig.flushOther('b')
+    expect(rig.sent.at(-1)).toBe('35000 +b')
   })
 })
 
@@ -203,6 +220,16 @@ describe('while an earlier peer is sending', () => {
     expect(second.sent).toEqual(['63000 +a'])
   })
 
+  it('these 45 seconds do not begin with a request that has ended', async () => {
+    const [first, second] = twoPeers()
+    first.responses.push({ ...refused, afterMs: 11_500 }, { afterMs: 20_000 })
+    second.responses.push({ ...busy, afterMs: 50_000 })
+    await first.flush('+a')
+    await second.flush('+a', 60_000)
+    await first.flush('', 30_000)
+    expect([first.sent, second.sent]).toEqual([['0 +a', '60000 +a'], ['15000 +a']]) // prettier-ignore
+  })
+
   it('the next one also waits for the cluster to settle', async () => {
     const [first, second] = await bothFlush([{ ...refused, afterMs: 21_000 }])
     second.peer.settled = first.clock.sleep(20_000)
@@ -230,14 +257,14 @@ describe('while an earlier peer is sending', () => {
   })
 
   it.each([
-    [true, 1, []],
-    [false, 1, ['15000 +a+b']],
-    [true, 0, ['15000 +a+b']],
-  ])('a backup with the same alerts (%s, position %i) leaves further changes to the next flush', async (sharesAlerts, position, sent) => {
+    ['a backup with the same alerts leaves further changes to the next flush', true, 1, []],
+    ['a peer that may have other alerts sends them', false, 1, ['18000 +a+b']],
+    ['so does a peer that has become the first', true, 0, ['15000 +a+b']],
+  ])('afterwards, %s', async (_, sharesAlerts, position, sent) => {
     const [first, second] = twoPeers()
     Object.assign(second.peer, { sharesAlerts, position: () => position })
-    first.responses.push({ afterMs: position === 0 ? 11_500 : 100 })
-    await first.flush('+a', position === 0 ? 1_000 : 0)
+    first.responses.push({ afterMs: 11_500 })
+    await first.flush('+a', 3_000)
     await second.flush('+a+b', 30_000)
     expect(second.sent).toEqual(sent)
   })
@@ -278,6 +305,12 @@ describe('the notification log', () => {
     rig.responses.push({ data: { thread: '1' } })
     for (const alerts of ['+a', '+b', '-a-b', '+a']) await rig.flush(alerts)
     expect(rig.notifications.map(({ data }) => data.thread)).toEqual([undefined, '1', '1', undefined])
+  })
+
+  it('lists an end as resolved, even if the receiver does not want it', async () => {
+    const rig = flushRig({ sendResolved: false })
+    for (const alerts of ['+a', '-a']) await rig.flush(alerts)
+    expect([rig.sent, rig.entry().firing.length, rig.entry().resolved.length]).toEqual([['0 +a'], 0, 1])
   })
 
   it('names muted alerts only if it is configured to', async () => {
