@@ -15,7 +15,7 @@ import { equals } from '../../../src/model/matcher.ts'
 import { momentOf } from '../../../src/model/moment.ts'
 import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { holdWrites } from '../held-writes.ts'
+import { holdWrites } from '../failures/held-writes.ts'
 import { route } from './paging.ts'
 import { draft, openNotifications, openSilences } from './shared-state.ts'
 

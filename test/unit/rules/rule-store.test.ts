@@ -8,7 +8,7 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { DurableRuleStore } from '../../../src/server/rules/rule-store.ts'
-import { holdWrites } from '../../support/held-writes.ts'
+import { holdWrites } from '../../support/failures/held-writes.ts'
 
 const startMs = 1_000_000
 const path = '/data/rule-state/records'

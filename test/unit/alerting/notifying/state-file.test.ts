@@ -6,7 +6,7 @@ import { silentLogger } from '../../../../src/base/logger.ts'
 import { seededRng } from '../../../../src/base/rng.ts'
 import { promisesOnly, simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../../src/ports/simulated/disk.ts'
-import { holdWrites } from '../../../support/held-writes.ts'
+import { holdWrites } from '../../../support/failures/held-writes.ts'
 
 const path = '/data/state'
 const mebibyte = 1 << 20
