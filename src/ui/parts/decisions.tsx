@@ -1,13 +1,27 @@
 // Describes the decisions of an Alertmanager in sentences: who was notified, who was not, and why.
+import { parseAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { deadReceivers, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
-import { agoText, clockText, countText, seriesText } from '../text.ts'
+import { clockText, countText, seriesText, sinceText } from '../text.ts'
 import { State } from './elements.tsx'
 
 export type NamedSilence = Readonly<{ id: string; comment: string; createdBy: string; endsAt: string }>
 
 /** Silences and alerts whose names replace ids in the reasons. Both lists may be empty. */
 export type Known = Readonly<{ silences: readonly NamedSilence[]; alerts: readonly SentAlert[] }>
+
+export type ShownAcknowledgement = Readonly<{ name: string; note: string; endsAt: string }>
+
+/** Null if the alert is not acknowledged. */
+export function acknowledgementOfAlert({ status, fingerprint }: SentAlert, silences: readonly NamedSilence[]): ShownAcknowledgement | null {
+  for (const id of status.silencedBy) {
+    const silence = silences.find((one) => one.id === id)
+    if (silence === undefined) continue
+    const comment = parseAcknowledgementComment(silence.comment)
+    if (comment?.fingerprint === fingerprint) return { name: silence.createdBy, note: comment.note, endsAt: silence.endsAt }
+  }
+  return null
+}
 
 const states: Readonly<Record<string, 'good' | 'bad' | 'waiting' | 'off'>> = { sent: 'good', failed: 'bad', waiting: 'waiting' }
 const words: Readonly<Record<string, string>> = {
@@ -56,7 +70,7 @@ function Reason({ decision: { decision, why = '' }, known }: { decision: Decisio
   if (decision === 'silenced') {
     return why.split(', ').map((id) => {
       const silence = known.silences.find((one) => one.id === id)
-      const text = silence === undefined ? `silence ${id.slice(0, 8)}` : `by ${silence.createdBy}: ${silence.comment}`
+      const text = silence === undefined ? `silence ${id.slice(0, 8)}` : silenceText(silence)
       return (
         <a key={id} href={`silences?id=${id}`}>
           {text}
@@ -72,6 +86,13 @@ function Reason({ decision: { decision, why = '' }, known }: { decision: Decisio
   if (decision === 'joined') return <>came to this group</>
   return <>{why}</>
 }
+
+function silenceText({ createdBy, comment }: NamedSilence): string {
+  const note = parseAcknowledgementComment(comment)?.note
+  return note === undefined ? `by ${createdBy}: ${comment}` : `acknowledged ${byText(createdBy, note)}`
+}
+
+const byText = (name: string, note: string): string => `by ${name}${note === '' ? '' : `: ${note}`}`
 
 function AlertNames({ decision: { alerts, alertsLeftOut = 0 } }: { decision: DecisionResponse }) {
   const count = alerts.length + alertsLeftOut
@@ -106,6 +127,11 @@ export function DeadReceivers({ history }: { history: HistoryResponse | undefine
 /** The reason why an alert is not notified now; '' if it is. */
 export function quietText(alert: SentAlert, known: Known): string {
   const { silencedBy, inhibitedBy, mutedBy } = alert.status
+  const acknowledgement = acknowledgementOfAlert(alert, known.silences)
+  if (acknowledgement !== null) {
+    const { name, note, endsAt } = acknowledgement
+    return `acknowledged until ${clockText(endsAt)} ${byText(name, note)}`
+  }
   if (silencedBy.length > 0) {
     const silence = known.silences.find(({ id }) => id === silencedBy[0])
     return silence === undefined ? 'silenced' : `silenced until ${clockText(silence.endsAt)} by ${silence.createdBy}: ${silence.comment}`
@@ -116,5 +142,3 @@ export function quietText(alert: SentAlert, known: Known): string {
   }
   return mutedBy.length > 0 ? `muted by the time interval ${mutedBy.join(', ')}` : ''
 }
-
-export const sinceText = (time: string): string => `${clockText(time)}, ${agoText(time)}`
