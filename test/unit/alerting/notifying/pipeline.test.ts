@@ -1,6 +1,7 @@
 // One flush of a group: what it waits for, and what it leaves in the group, the notification log and the records of decisions.
 import { describe, expect, it } from 'vitest'
 import { readMatchers } from '../../../../src/alerting/matching/matchers.ts'
+import { acknowledgementDraft } from '../../../../src/alerting/muting/acknowledgements.ts'
 import { flushRig, refused, twoPeers } from '../../../support/alertmanager/flushes.ts'
 import { notification } from '../../../support/alertmanager/shared-state.ts'
 
@@ -187,4 +188,46 @@ it('a group was last notified when its slowest integration was', async () => {
   rig.responses.push({ afterMs: 200 }, { afterMs: 100 })
   await rig.flush('+a', 200)
   expect(rig.pipeline.lastNotifiedMs(rig.group)).toBe(200)
+})
+
+describe('an acknowledged alert', () => {
+  /** Flushes these alerts, and acknowledges the first. */
+  async function acknowledge(rig, alerts) {
+    await rig.flush(alerts, 20_000)
+    const [alert] = rig.group.alerts()
+    await rig.silences.set(acknowledgementDraft(alert, { name: 'Ada', note: '', endsAtMs: rig.clock.nowMs() + 3_600_000 }))
+    return rig
+  }
+
+  it('leaves its group only when the end of the acknowledgement is durable', async () => {
+    const rig = await acknowledge(flushRig(), '+a')
+    rig.writes.isHolding = true
+    const flush = await rig.flush('-a')
+    await rig.writes.finishOne(rig.clock)
+    expect([rig.sent, flush.endedMs, namesIn(rig.group)]).toEqual([['0 +a', '20000 -a'], null, 'a'])
+    await rig.writes.finishOne(rig.clock)
+    expect([flush.endedMs, namesIn(rig.group), rig.silences.count().active]).toEqual([20_000, '', 0])
+  })
+
+  it('is resolved only in the turn of this peer', async () => {
+    const rig = await acknowledge(flushRig({ position: 1 }), '+a')
+    await rig.flush('-a', 20_000)
+    expect(rig.sent).toEqual(['15000 +a', '35000 -a'])
+  })
+
+  it('is sent again only to keep the end of the others from closing the incident', async () => {
+    const rig = await acknowledge(flushRig(), '+a+b+c')
+    for (const alerts of ['-b', '-c', '', '-a']) await rig.flush(alerts)
+    const reasons = rig.notifications.map(({ reason }) => reason.split(' ')[0])
+    expect(rig.sent.slice(1)).toEqual(['20000 -b+c', '20000 +a-c', '20000 -a'])
+    expect([reasons, rig.decided().filter((one) => one.startsWith('dedup'))]).toEqual([['first', 'some', 'some', 'all'], []])
+  })
+
+  it('is resolved if its notification may have arrived', async () => {
+    const rig = flushRig()
+    rig.responses.push({ ...refused, unsure: true })
+    await acknowledge(rig, '+a')
+    for (const alerts of ['', '-a']) await rig.flush(alerts)
+    expect(rig.sent).toEqual(['0 +a', '20000 -a'])
+  })
 })
