@@ -348,7 +348,6 @@ export class IntegrationNotifier {
     const end = (): void => over.cancel()
     const timer = clock.after(endMs - clock.monotonicMs(), end)
     this.#ending.whenCut.addEventListener('abort', end)
-    if (this.#ending.whenCut.aborted) end()
     try {
       return await receiver.send(notification, over)
     } finally {
