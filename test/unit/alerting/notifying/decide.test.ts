@@ -1,6 +1,6 @@
 // Decisions about held alerts, about lost responses, and at the edges of another peer's notification.
 import { expect, it } from 'vitest'
-import { decide } from '../../../../src/alerting/notifying/decide.ts'
+import { decide, notifiedHashes } from '../../../../src/alerting/notifying/decide.ts'
 
 /** `+1` fires, `-1` has ended, and `?1` is held. */
 function snapshotOf(alerts, ms) {
@@ -29,4 +29,11 @@ it.each([
   const entry = { firing: BigUint64Array.of(1n), resolved: new BigUint64Array(), sentMonotonicMs }
   const view = { first: snapshotOf(first, 100), snapshot: snapshotOf(second, 200), entry, attempts: 0, sendResolved: true }
   expect(decide({ ...view, repeatIntervalMs: 1_000, ...differences })).toMatchObject(want)
+})
+
+it.each([
+  [51, [1n, 2n]],
+  [50, [1n]],
+])('after a notification at 50 and a lost response at %i, a receiver may believe that %s fire', (lostMs, hashes) => {
+  expect([...notifiedHashes({ firing: BigUint64Array.of(1n), sentMonotonicMs: 50 }, lost(lostMs).unsure)]).toEqual(hashes)
 })

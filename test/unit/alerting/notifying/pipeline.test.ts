@@ -152,6 +152,17 @@ describe('muted alerts', () => {
     expect([flush.endedMs, await rig.flush()]).toEqual([0, { endedMs: 0 }])
   })
 
+  it.each([
+    [false, '0 -b'],
+    [true, '0 -a-b'],
+  ])('are resolved during their silence only if that is configured: %s', async (sendsSilencedResolved, sent) => {
+    const rig = flushRig({ options: { sendsSilencedResolved } })
+    await rig.flush('+a+b')
+    await rig.silence('a')
+    await rig.flush('-a-b-c')
+    expect(rig.sent[1]).toBe(`${sent}-c`)
+  })
+
   it('are not noted for a receiver whose notification of the others has failed', async () => {
     const rig = flushRig({ deps: { mutedInLog: true } })
     await rig.silence('a')
@@ -221,6 +232,20 @@ describe('an acknowledged alert', () => {
     const reasons = rig.notifications.map(({ reason }) => reason.split(' ')[0])
     expect(rig.sent.slice(1)).toEqual(['20000 -b+c', '20000 +a-c', '20000 -a'])
     expect([reasons, rig.decided().filter((one) => one.startsWith('dedup'))]).toEqual([['first', 'some', 'some', 'all'], []])
+  })
+
+  it('counts as silenced until it ends, and new alerts are sent as usual', async () => {
+    const rig = await acknowledge(flushRig(), '+a')
+    for (const alerts of ['+b', '-a']) await rig.flush(alerts)
+    expect(rig.decided()).toEqual(['sent a', 'silenced a', 'sent b', 'sent ab'])
+    expect([rig.notifications[1].reason, rig.metric('notifications_suppressed_total')]).toEqual(['new alerts added', 1])
+  })
+
+  it('is not resolved while a time interval mutes its route', async () => {
+    const rig = await acknowledge(flushRig({ intervals, routeOptions: { activeTimeIntervals: ['night'] } }), '+a')
+    await rig.clock.advance(600_000)
+    await rig.flush('-a')
+    expect(rig.sent).toEqual(['0 +a'])
   })
 
   it('is resolved if its notification may have arrived', async () => {
