@@ -282,7 +282,7 @@ describe('memory', () => {
   })
 
   it('each annotation of an alert gets an equal share', async () => {
-    const rule = ruleOf({ annotations: [...long.annotations, 'title', 'x'] }, [], roomFor(alertBytes + 2 * 2 * 1_024))
+    const rule = ruleOf({ annotations: [...long.annotations, 'title', 'x'] }, [], roomFor(alertBytes + 2 * 2 * 1_500))
     await evaluate(rule, 10, 'a')
     expect(lengthsOf(rule)).toEqual([1_024])
   })
