@@ -4,11 +4,19 @@ import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts
 import { nowMs } from '../server/clock.ts'
 import { largest, smallest } from '../graphs/extremes.ts'
 import { useApiState } from '../server/load.ts'
+import { useUnit } from '../graphs/use-unit.ts'
+import { valueText } from '../graphs/values.ts'
 import { tickTexts } from '../text.ts'
-import { colorOf } from './plot.tsx'
+import { colorOf } from '../graphs/line-colors.ts'
 
 const [width, height] = [240, 60]
 const linesMax = 20
+
+/** The lowest and the highest value of a graph, or one value if they are equal. */
+function rangeText(low: number, high: number, unit: string): string {
+  const texts = unit === '' ? tickTexts([...new Set([low, high])]) : [low, high].map((value) => valueText(value, unit))
+  return [...new Set(texts)].join(' – ')
+}
 
 export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number }) {
   const place = useRef<HTMLDivElement>(null)
@@ -28,6 +36,7 @@ export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number })
     step: String(Math.max(15, Math.round(rangeMs / 1000 / 60))),
     limit: String(linesMax),
   })
+  const unit = useUnit(isSeen ? [expr] : [])
   const lines = (answer?.data.result ?? []).map(({ values = [] }) =>
     values.map(([time, text]) => [time, Number(text)] as const).filter(([, value]) => Number.isFinite(value)),
   )
@@ -44,7 +53,7 @@ export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number })
               <polyline
                 key={i}
                 // a single point would not be visible
-                points={(line.length === 1 ? [line[0]!, [line[0]![0] + rangeMs / 1e5, line[0]![1]] as const] : line)
+                points={(line.length === 1 ? [-1, 1].map((side) => [line[0]![0] + (side * rangeMs) / 1e5, line[0]![1]] as const) : line)
                   .map(([time, value]) => `${x(time).toFixed(1)},${y(value).toFixed(1)}`)
                   .join(' ')}
                 fill="none"
@@ -54,11 +63,11 @@ export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number })
               />
             ))}
           </svg>
-          <span class="quiet small">{[...new Set(tickTexts([low, high]))].join(' – ')}</span>
+          <span class="quiet small">{rangeText(low, high, unit)}</span>
         </>
       ) : (
         <span class={`small ${problem === '' ? 'quiet' : 'problem'}`}>
-          {problem || (answer === null ? isSeen && 'Loading …' : 'no samples in this time')}
+          {problem || (answer === null ? isSeen && 'Loading …' : 'No samples in this time range')}
         </span>
       )}
     </div>
