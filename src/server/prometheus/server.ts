@@ -70,7 +70,7 @@ import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { takeOver } from '../storage/takeover.ts'
-import { incidentRoutes } from '../../api/prometheus/incident-routes.ts'
+import { incidentRoutes } from '../../api/prometheus/rules/incident-routes.ts'
 import type { Route } from '../../api/edge/routes.ts'
 import { Incidents } from '../incidents/incidents.ts'
 import { SavedGroups } from '../rules/saved-groups.ts'
@@ -234,6 +234,7 @@ export class Server {
     const ofIncidents = { incidents: this.#incidents.recorder, incidentRoutes: this.#incidentRoutes }
     await alertmanager?.start({ ...ofIncidents, notices: this.#notifications, store: this.#documents.store('alertmanager'), hive })
     const storage = await opening.storage
+    this.#incidents.open()
     await this.#deps.member?.clockChecked
     const { roles } = (this.#opened = await this.#open(storage))
     await this.#documents.start()
