@@ -27,7 +27,7 @@ export function incidentsBackend(deps: IncidentDependencies, series: Pick<Series
     markdown: (request, id, zone) =>
       read(request, async (reader) => {
         const incident = await reader.get(id)
-        return incidentMarkdown(incident, zone, `${deps.settings.externalUrl}/incidents/${incident.id}`)
+        return incidentMarkdown(incident, zone, `${deps.settings.externalUrl}/incident?id=${incident.id}`)
       }),
   }
 }

@@ -1,0 +1,78 @@
+// An incident in words and as Markdown, for the API and for its page. Texts of users are escaped, so they stay text wherever it is pasted.
+import type { Incident, IncidentEvent } from './incidents.ts'
+
+/** The server and the browser each have their own code for time zones and labels. */
+export type Format = Readonly<{
+  time: (ms: number) => string
+  duration: (ms: number) => string
+  labels: (labels: Incident['labels']) => string
+}>
+
+export type TimelineRow = Readonly<{ atMs: number; text: string }>
+
+/** Events that are not in the record: those that belong into the timeline, others, and what is missing from both. */
+export type Surroundings = Readonly<{ related: readonly TimelineRow[]; elsewhere: readonly TimelineRow[]; notes: readonly string[] }>
+
+export const shortenedTimelineNote = 'Events in the middle of this timeline were dropped.'
+
+const escaped = (text: string): string => text.replace(/[\\`*_[\]<>|#&~!]/g, '\\$&').replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
+
+function codeBlock(text: string): string {
+  const fence = '`'.repeat((text.match(/`+/g) ?? []).reduce((most, run) => Math.max(most, run.length + 1), 3))
+  return `${fence}\n${text.replace(/[^\P{Cc}\n\t]/gu, ' ')}\n${fence}`
+}
+
+const endTexts = { resolved: 'Resolved', expired: 'Expired: its sender stopped repeating it', unknown: 'Ended at about this time' }
+
+export function eventText(event: IncidentEvent, hasFired: boolean, format: Format): string {
+  const part = (before: string, text: string): string => (text === '' ? '' : before + text)
+  switch (event.kind) {
+    case 'pending':
+      return 'Pending'
+    case 'fired':
+      return 'Firing'
+    case 'ended':
+      return hasFired || event.reason !== 'resolved' ? endTexts[event.reason] : 'Ended without firing'
+    case 'notified': {
+      const verb = event.outcome === 'sent' ? 'Notified' : 'Failed to notify'
+      return `${verb} ${event.receiver} (${event.integration}) that it is ${event.status}${part(': ', event.detail)}`
+    }
+    case 'silenced':
+      return `Silenced${part(' by ', event.createdBy)} until ${format.time(event.untilMs)}${part(': ', event.comment)}`
+    case 'acknowledged':
+      return `Acknowledged${part(' by ', event.name)}${part(': ', event.note)}`
+    case 'unsilenced':
+      return 'A silence or acknowledgement ended'
+    case 'inhibited':
+      return `Inhibited${Object.keys(event.by).length === 0 ? '' : ` by ${format.labels(event.by)}`}`
+    case 'muted':
+      return `Muted by the time intervals ${event.intervals.join(', ')}`
+  }
+}
+
+/** @param url of the incident's page. */
+export function markdownOf(incident: Incident, format: Format, url: string, surroundings?: Surroundings): string {
+  const { labels, annotations, rule, value, firedMs, endMs, timeline } = incident
+  const { related = [], elsewhere = [], notes = [] } = surroundings ?? {}
+  const facts = [
+    `- Labels: ${escaped(format.labels(labels))}`,
+    ...(firedMs === null || endMs === null ? [`- State: ${incident.state}`] : [`- Fired for: ${format.duration(endMs - firedMs)}`]),
+    ...(value === null ? [] : [`- Value: ${value}`]),
+    ...Object.entries(annotations).map(([name, text]) => `- ${escaped(name)}: ${escaped(text)}`),
+    `- Link: <${url}>`,
+  ]
+  const table = (title: string, rows: readonly TimelineRow[]): string =>
+    [`| Time | ${title} |`, '| --- | --- |', ...rows.map(({ atMs, text }) => `| ${format.time(atMs)} | ${escaped(text)} |`)].join('\n')
+  const recorded = timeline.map((event) => ({ atMs: event.atMs, text: eventText(event, firedMs !== null, format) }))
+  const rows = [...related, ...recorded].sort((a, b) => a.atMs - b.atMs)
+  const parts = [
+    `# ${escaped(labels['alertname'] ?? 'Incident')}`,
+    facts.join('\n'),
+    ...(rule === null ? [] : [codeBlock(rule.expr)]),
+    table('Event', rows),
+    ...(elsewhere.length === 0 ? [] : [table('Elsewhere', elsewhere)]),
+    ...(incident.isTimelineShortened ? [shortenedTimelineNote] : []),
+    ...notes.map(escaped),
+  ]
+  return `${parts.join('\n\n')}\n`
+}
