@@ -24,6 +24,8 @@ export const pagesOfPrometheus: Pages = {
   dashboard: { title: 'Dashboard', place: 'hidden', of: 'dashboards', needs: 'samples' },
   alerts: { title: 'Alerts', place: 'main', needs: 'samples' },
   alert: { title: 'Alert', place: 'hidden', of: 'alerts', needs: 'samples' },
+  incidents: { title: 'Incidents', place: 'main', needs: 'samples' },
+  incident: { title: 'Incident', place: 'hidden', of: 'incidents', needs: 'samples' },
   notifications: { title: 'Notifications', place: 'main', needs: 'alertmanager' },
   silences: { title: 'Silences', place: 'main', needs: 'alertmanager' },
   rules: { title: 'Rules', place: 'main', needs: 'samples' },

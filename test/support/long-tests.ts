@@ -12,6 +12,7 @@ export const repetitions = (all: number): number => (isLong ? all : Math.ceil(al
 export const longTests = {
   'test/bench/!(neighbours|web-application).test.ts': 'benchmarks',
   'test/e2e/dashboard-{editing,viewing}.test.ts': 'a browser that waits for polls and outages',
+  'test/e2e/incident-pages.test.ts': 'a browser that waits for two outages and a restart',
   'test/e2e/page-state.test.ts': 'a browser with a new page for each case',
   'test/peers/native-histograms.test.ts': 'ninety scrapes beside a Prometheus 3',
   'test/peers/remote-write-backlog.test.ts': 'real hives of two releases; test/sim covers their backlogs',

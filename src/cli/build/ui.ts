@@ -10,6 +10,9 @@ import { viteDynamicImportVarsPlugin, viteImportGlobPlugin } from 'rolldown/expe
 /** Files that browsers request with these names. */
 const icons = ['favicon.svg', 'favicon.ico', 'manifest.json']
 
+/** They become one file. The names of classes in all but the first have a prefix. */
+const styleSheets = ['style.css', 'incidents/incidents.css']
+
 /** Removes comments and layout from a formatted style sheet. Its strings must contain no punctuation. */
 const shortened = (css: string): string =>
   css
@@ -43,7 +46,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   const plotStyle = createRequire(import.meta.url).resolve('uplot/dist/uPlot.min.css')
   // Graphs have their own titles and legends
   const plotRules = readFileSync(plotStyle, 'utf8').replace(/\.u-(title|legend|inline|series)[^}]*\}/g, '')
-  const style = shortened(plotRules + readFileSync(join(sources, 'ui/style.css'), 'utf8'))
+  const style = shortened(plotRules + styleSheets.map((name) => readFileSync(join(sources, 'ui', name), 'utf8')).join(''))
   const styleName = `style-${createHash('sha256').update(style).digest('hex').slice(0, 8)}.css`
   writeFileSync(join(assets, styleName), style)
   // Compresses as strongly as possible, which would take too long while a user waits

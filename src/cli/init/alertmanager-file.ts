@@ -8,11 +8,11 @@ const lines = `{{ range .Alerts }}{{ .Status }}: ${summary}\n{{ end }}`
 const title =
   `[{{ toUpper .Status }}] {{ with or .Alerts.Firing .Alerts }}{{ with index . 0 }}${summary}{{ end }}` +
   '{{ if gt (len .) 1 }} (1 of {{ len . }} alerts){{ end }}{{ end }}'
-/** The page of the alert in the title. Only the server with its rule has one, so other alerts lead to the Alertmanager's list. */
+/** The incident of the alert in the title. Only the server with its rule has a graph, so other alerts lead to the Alertmanager's list. */
 const link =
   '{{ with index (or .Alerts.Firing .Alerts) 0 }}{{ if eq $.ExternalURL (reReplaceAll "/graph[?].*" "" .GeneratorURL) }}' +
-  '{{ $.ExternalURL }}/alert?{{ range $i, $l := .Labels.SortedPairs }}{{ if $i }}&{{ end }}' +
-  '{{ urlquery $l.Name }}={{ urlquery $l.Value }}{{ end }}{{ else }}{{ template "__alertmanagerURL" $ }}{{ end }}{{ end }}'
+  '{{ $.ExternalURL }}/alert?{{ range .Labels.SortedPairs }}{{ urlquery .Name }}={{ urlquery .Value }}&{{ end }}' +
+  '__at={{ .StartsAt.UnixMilli }}{{ else }}{{ template "__alertmanagerURL" $ }}{{ end }}{{ end }}'
 /** PagerDuty refuses an event whose severity it does not know. */
 const severity = '{{ $s := .CommonLabels.severity }}{{ if eq $s "critical" "warning" "info" }}{{ $s }}{{ else }}error{{ end }}'
 

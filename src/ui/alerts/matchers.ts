@@ -38,3 +38,5 @@ export const matchersText = (matchers: readonly Matcher[]): string => matchers.m
 
 export const equalMatchers = (labels: Readonly<Record<string, string>>): Matcher[] =>
   Object.entries(labels).map(([name, value]) => ({ name, value, isRegex: false, isEqual: true }))
+
+export const escapedRegex = (value: string): string => value.replace(/[\\^$*+?.()|[\]{}]/g, '\\$&')

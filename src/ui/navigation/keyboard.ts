@@ -6,7 +6,7 @@ import { isOn } from '../browser/settings.ts'
 const pages: Readonly<Record<string, string>> =
   serves === 'alertmanager'
     ? { n: 'notifications', s: 'silences' }
-    : { o: 'overview', q: 'query', e: 'explore', a: 'alerts', r: 'rules', t: 'targets', s: 'status' }
+    : { o: 'overview', q: 'query', e: 'explore', a: 'alerts', i: 'incidents', r: 'rules', t: 'targets', s: 'status' }
 
 /** Time within which the second of two keys must follow. */
 const pairMs = 1_500

@@ -30,7 +30,7 @@ export default function AlertsPage() {
   const lost = useMemo(() => lostMessages(history?.data), [history])
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
   const failing = rules.filter(({ health }) => health === 'err').length
-  const beganAt = useBegins('')
+  const beganAt = useBegins()
   const all = useMemo(() => rowsOf(rules, known.alerts, beganAt, isAcknowledged), [answer, known, beganAt])
   const found = search === '' ? all : all.filter(({ alert }) => matches(search, JSON.stringify([alert.labels, alert.annotations])))
   const count = (of: string): number => found.filter((row) => statesOf(row).includes(of)).length

@@ -58,7 +58,7 @@ export default function OverviewPage() {
 /** The alerts of the rules, with what the Alertmanager knows of them. */
 function useAlerts({ answer }: LoadedApi<RulesData>) {
   const { known, sources, isAcknowledged, reload } = useKnown(useApiState)
-  const beganAt = useBegins('')
+  const beganAt = useBegins()
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
   const all = useMemo(() => rowsOf(rules, known.alerts, beganAt, isAcknowledged), [answer, known, beganAt])
   const firing = useMemo(() => all.filter(({ alert }) => alert.state === 'firing'), [all])

@@ -2,6 +2,7 @@
 import { useMemo } from 'preact/hooks'
 import type { DashboardList } from '../../../protocols/http/dashboards.ts'
 import { equalMatchers, matchersText } from '../alerts/matchers.ts'
+import { nowMs } from '../server/clock.ts'
 import { useApi } from '../server/load.ts'
 import type { LabelSet } from '../text.ts'
 
@@ -22,7 +23,10 @@ export function metricsOfTree(node: unknown): readonly string[] {
   return [...new Set(Object.values(node).flatMap(metricsOfTree))]
 }
 
-export function AlertDashboards({ expr, labels, sinceMs }: { expr: string; labels: LabelSet; sinceMs: number }) {
+/** `untilMs` is null while the alert is active. */
+type Props = Readonly<{ expr: string; labels: LabelSet; sinceMs: number; untilMs: number | null }>
+
+export function AlertDashboards({ expr, labels, sinceMs, untilMs }: Props) {
   const tree = useApi<unknown>('api/v1/parse_query', { query: expr }).answer?.data
   const named = useMemo(() => metricsOfTree(tree), [tree])
   // Every target has `up`, so the target's other metrics decide which dashboards are about it
@@ -42,7 +46,7 @@ export function AlertDashboards({ expr, labels, sinceMs }: { expr: string; label
   const about = [
     ...Object.entries(own).map(([name, value]) => [`label-${name}`, value]),
     ['from', String(Math.round(sinceMs - beforeMs))],
-    ['to', 'now'],
+    ['to', untilMs === null || untilMs + beforeMs > nowMs() ? 'now' : String(Math.round(untilMs + beforeMs))],
   ]
   return (
     <p class="bar">

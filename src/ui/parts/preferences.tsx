@@ -14,6 +14,7 @@ export const keys: readonly (readonly [keys: string, what: string])[] = [
   ['g q', 'query'],
   ['g e', 'explore'],
   ['g a', 'alerts'],
+  ['g i', 'incidents'],
   ['g r', 'rules'],
   ['g t', 'targets'],
   ['g n', 'notifications'],

@@ -73,6 +73,8 @@ it("links to the alert in the title, or to the list if it is another server's", 
     const alerts = [sample.alerts[1], { ...sample.alerts[0], labels: ['alertname', 'Down', 'instance', 'b?c=1&d e'], generatorUrl }]
     return templates.text(config.receivers[0].slack_configs[0].title_link, templateData({ ...sample, alerts })).text
   }
-  expect(linkOf('http://a/graphs/graph?g0.expr=up')).toBe('http://a/graphs/alert?alertname=Down&instance=b%3Fc%3D1%26d+e')
+  expect(linkOf('http://a/graphs/graph?g0.expr=up')).toBe(
+    `http://a/graphs/alert?alertname=Down&instance=b%3Fc%3D1%26d+e&__at=${sample.alerts[0].startsAt.ms}`,
+  )
   expect(linkOf('http://other/graph?g0.expr=up')).toBe('http://a/graphs/#/alerts?receiver=team')
 })

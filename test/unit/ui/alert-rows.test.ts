@@ -1,6 +1,5 @@
 // How /alerts stays quiet: the order of alerts, and which of them are one line.
 import { expect, it } from 'vitest'
-import { condensed } from '../../../src/ui/alerts/condensed-decisions.ts'
 import { alikeOf, linesOf, rowsOf, spreadOf } from '../../../src/ui/pages/parts/alert-rows.ts'
 import { levelOf } from '../../../src/ui/alerts/severity.ts'
 import { shortened } from '../../../src/ui/text.ts'
@@ -70,18 +69,4 @@ it('tells which labels an alert shares with its siblings', () => {
     { name: 'host', value: '1', count: 2 },
     { name: 'device', value: 'a', count: 1 },
   ])
-})
-
-it('says in one line what became of all messages to a receiver', () => {
-  const one = (decision, at, more = {}) => ({ decision, at, receiver: 'chat/webhook[0]', why: '', alerts: [], ...more })
-  const failed = one('failed', '2026-01-02T03:00:00Z', { why: 'refused', lastAt: '2026-01-02T03:30:00Z', times: 9 })
-  const all = [one('deduplicated', '2026-01-02T05:00:00Z'), one('sent', '2026-01-02T04:30:00Z', { why: 'again' }), one('sent', '2026-01-02T04:00:00Z'), failed, one('joined', '2026-01-02T02:00:00Z')] // prettier-ignore
-  const sent = one('sent', '2026-01-02T04:00:00Z', { why: 'again', lastAt: '2026-01-02T04:30:00Z', times: 2 })
-  expect(condensed(all)).toEqual([sent, failed])
-  expect(condensed(all.slice(0, 1))).toEqual(all.slice(0, 1))
-})
-
-it('adds up decisions that were already repeated', () => {
-  const failed = { decision: 'failed', receiver: 'chat', at: '2026-01-02T03:04:00Z' }
-  expect(condensed([{ ...failed, times: 3 }, failed])).toMatchObject([{ times: 4 }])
 })

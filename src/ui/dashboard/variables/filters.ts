@@ -1,5 +1,6 @@
 // Filters that users add to all queries of a dashboard ("ad hoc filters"). Each becomes a matcher in every selector.
-import { allFilters, escapedRegex, type Scope } from './variables.ts'
+import { escapedRegex } from '../../alerts/matchers.ts'
+import { allFilters, type Scope } from './variables.ts'
 
 export const operators = ['=', '!=', '=~', '!~'] as const
 export type Filter = Readonly<{ label: string; operator: (typeof operators)[number]; value: string }>

@@ -1,4 +1,5 @@
 // Variables of a dashboard: their present values, and how these are inserted into expressions, titles and links.
+import { escapedRegex } from '../../alerts/matchers.ts'
 import type { VariableData } from '../../../../protocols/http/dashboards.ts'
 import { roundStep } from '../steps.ts'
 import { durationMs, oneUnit } from '../times.ts'
@@ -104,8 +105,6 @@ export const inAddress = (text: string, scope: Scope): string =>
   replaced(text, scope, (held, format) =>
     typeof held === 'string' ? held : format === '' ? encodeURIComponent(held.chosen.join(',')) : formatted(held, format, scope),
   )
-
-export const escapedRegex = (value: string): string => value.replace(/[\\^$*+?.()|[\]{}]/g, '\\$&')
 
 /** Escapes a value for a PromQL string. Outside of strings, where `quote` is '', a value may be a whole matcher and keeps its quotes. */
 function escapedText(value: string, quote: string): string {

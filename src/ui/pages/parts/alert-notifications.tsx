@@ -1,13 +1,15 @@
-// A summary of an alert's notifications: who was notified, who was not, and why. Single decisions open on a click.
+// The notifications of an alert's latest incident, from the record. All decisions of the Alertmanager open on a click.
 import { useState } from 'preact/hooks'
 import type { DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
+import type { Incident } from '../../../../protocols/http/incidents.ts'
 import { finderOf } from '../../alerts/alerts-of-alertmanager.ts'
 import { useKnown } from '../../alerts/use-known.ts'
 import { nowMs } from '../../server/clock.ts'
-import { condensed } from '../../alerts/condensed-decisions.ts'
+import { incidentsApi } from '../../incidents/incident-text.ts'
+import { EventList, recordedEvents } from '../../incidents/event-list.tsx'
 import { smallest } from '../../graphs/extremes.ts'
-import { showsAlertmanager, useFlags } from '../../server/flags.ts'
-import { useApi } from '../../server/load.ts'
+import { hasAlertmanager, showsAlertmanager, useFlags } from '../../server/flags.ts'
+import { isReliable, useApi } from '../../server/load.ts'
 import { equalMatchers, matcherText } from '../../alerts/matchers.ts'
 import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
 import { DecisionList, quietText } from '../../parts/decisions.tsx'
@@ -15,7 +17,9 @@ import { Button, State } from '../../parts/elements.tsx'
 import { durationText, type LabelSet } from '../../text.ts'
 import { useAlertmanagers } from '../../server/where-alertmanagers-are.ts'
 
-export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isFiring: boolean }) {
+type Props = Readonly<{ labels: LabelSet; isFiring: boolean; incidentId: string | undefined }>
+
+export function AlertNotifications({ labels, isFiring, incidentId }: Props) {
   const filter = equalMatchers(labels).map(matcherText)
   const flags = useFlags()
   const isShown = showsAlertmanager(flags)
@@ -26,12 +30,16 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
   const groups = decided.answer?.data.groups ?? []
   const decisions = groups.flatMap((group) => group.decisions).sort((a, b) => Date.parse(b.lastAt ?? b.at) - Date.parse(a.lastAt ?? a.at))
   const [isWhole, setWhole] = useState(false)
-  const short = condensed(decisions)
+  const incident = useApi<Incident>(hasAlertmanager(flags) && incidentId !== undefined ? `${incidentsApi}/${incidentId}` : '', {}, 10_000)
+  const recorded = incident.answer?.data
+  const events = recorded === undefined ? [] : recordedEvents(recorded, isShown).filter(({ isChange }) => isChange !== true)
+  const list = <EventList events={events.toReversed()} shownMax={10} />
   const quiet = own === undefined ? '' : quietText(own, known)
   const next = groups.flatMap(({ nextLookAt }) => (nextLookAt === null ? [] : [Date.parse(nextLookAt)]))
   if (flags !== null && !isShown) {
     return (
       <>
+        {list}
         {alertmanagers === null ? null : alertmanagers.length === 0 ? (
           <p>Nobody: this server knows no Alertmanager.</p>
         ) : (
@@ -69,12 +77,18 @@ export function AlertNotifications({ labels, isFiring }: { labels: LabelSet; isF
         </div>
       )}
       {own === undefined && isFiring && hasAlerts && <p>The Alertmanager has not heard of it yet.</p>}
-      {decisions.length === 0 && decided.state === 'current' && !isFiring && <p class="quiet">Nobody: nothing was decided about it.</p>}
-      <DecisionList decisions={isWhole ? decisions.slice(0, 100) : short} known={known} names={false} />
-      {decisions.length > short.length && (
+      {events.length === 0 && !isFiring && isReliable(incident) && (
+        <p class="quiet">{recorded?.source === 'samples' ? 'Unknown: it is older than the record.' : 'Nobody.'}</p>
+      )}
+      {list}
+      {decisions.length > 0 && (
         <Button class="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
-          {isWhole ? 'In short' : `All ${decisions.length} decisions`}
+          All decisions of the Alertmanager
         </Button>
+      )}
+      {isWhole && <DecisionList decisions={decisions.slice(0, 100)} known={known} names={false} />}
+      {incidentId === undefined && decisions.length === 0 && isReliable(decided) && !isFiring && (
+        <p class="quiet">Nobody: nothing was decided about it.</p>
       )}
     </>
   )

@@ -1,4 +1,4 @@
-// Finds the start of an alert, or its last occurrence, in the series ALERTS, because the times in rules restart with the server.
+// Finds the start of an alert, and its labels, in the series ALERTS, because the times in rules restart with the server.
 import { useMemo } from 'preact/hooks'
 import { alertsSelector, beginsQuery, finderOf } from '../../alerts/alerts-of-alertmanager.ts'
 import { nowMs } from '../../server/clock.ts'
@@ -7,12 +7,9 @@ import type { LabelSet } from '../../text.ts'
 
 type Vector = Readonly<{ result: readonly Readonly<{ metric: LabelSet; value: readonly [number, string] }>[] }>
 
-/**
- * Returns a function from an alert's labels and the start time in its rule to the actual start in ms.
- * @param selector selects the alerts; null for none yet.
- */
-export function useBegins(selector: string | null): (labels: LabelSet, activeAt: string) => number {
-  const { answer } = useApi<Vector>(selector === null ? '' : 'api/v1/query', { query: beginsQuery(selector ?? '') }, 300_000)
+/** Returns a function from an alert's labels and the start time in its rule to the actual start in ms. */
+export function useBegins(): (labels: LabelSet, activeAt: string) => number {
+  const { answer } = useApi<Vector>('api/v1/query', { query: beginsQuery('') }, 300_000)
   return useMemo(() => {
     const find = finderOf(
       (answer?.data.result ?? []).map(({ metric: { __name__: _, ...labels }, value }) => ({ labels, beganMs: Number(value[1]) * 1000 })),
@@ -21,20 +18,15 @@ export function useBegins(selector: string | null): (labels: LabelSet, activeAt:
   }, [answer])
 }
 
-/** Removes the labels that ALERTS has for no alert of this name, such as the external labels in a link from an Alertmanager. */
-export function useStoredLabels(labels: LabelSet): LabelSet {
+/**
+ * Removes the labels that ALERTS has for no alert of this name, such as the external labels in a link from an Alertmanager.
+ * Null while they are loaded.
+ */
+export function useStoredLabels(labels: LabelSet): LabelSet | null {
   const match = alertsSelector({ alertname: labels['alertname'] ?? '' })
   const start = useMemo(() => String(Math.floor(nowMs() / 1000) - 30 * 86_400), [])
-  const names = useApi<readonly string[]>('api/v1/labels', { 'match[]': match, start }).answer?.data ?? []
+  const { state, answer } = useApi<readonly string[]>('api/v1/labels', { 'match[]': match, start })
+  if (state === 'loading') return null
+  const names = answer?.data ?? []
   return names.length === 0 ? labels : Object.fromEntries(Object.entries(labels).filter(([name]) => names.includes(name)))
-}
-
-/**
- * The last time in ms when a resolved alert was active; null if not within the last day.
- * @param labels null if the alert is not resolved.
- */
-export function useLastActive(labels: LabelSet | null): number | null {
-  const query = `max_over_time(max(timestamp(${alertsSelector(labels ?? {})}))[1d:1m])`
-  const found = useApi<Vector>(labels === null ? '' : 'api/v1/query', { query }).answer?.data.result[0]
-  return found === undefined ? null : Number(found.value[1]) * 1000
 }

@@ -1,37 +1,34 @@
-// Links in notifications lead to an alert's expression. This adds a link to the alert's page, which is more useful.
-import { Fragment } from 'preact'
+// Links in notifications lead to an alert's expression, as in Prometheus. This adds the incidents of its rule, which are more useful.
+import type { IncidentList } from '../../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import { escapedRegex } from '../../alerts/matchers.ts'
+import { IncidentRows } from '../../incidents/incident-rows.tsx'
+import { incidentsApi, listLink } from '../../incidents/incident-text.ts'
+import { useNow } from '../../server/clock.ts'
 import { useApi } from '../../server/load.ts'
-import { alertLink, commonLabels, seriesText } from '../../text.ts'
+import { countText } from '../../text.ts'
 
 const shownMax = 3
+const days = 30
 
 export function OfAlert({ expr }: { expr: string }) {
-  const groups = useApi<RulesData>('api/v1/rules', { type: 'alert' }).answer?.data.groups ?? []
-  const rule = groups.flatMap((group) => group.rules).find((one) => one.type === 'alerting' && one.query === expr)
-  if (rule?.type !== 'alerting') return null
-  const alerts = rule.alerts ?? []
-  const same = new Set(Object.keys(commonLabels(alerts.map(({ labels }) => labels))))
+  const groups = useApi<RulesData>('api/v1/rules', { type: 'alert', exclude_alerts: 'true' }).answer?.data.groups ?? []
+  const names = [...new Set(groups.flatMap((group) => group.rules).flatMap(({ query, name }) => (query === expr ? [name] : [])))]
+  const search = `{alertname=~${JSON.stringify(names.map(escapedRegex).join('|'))}}`
+  const now = useNow(30_000)
+  const start = String(Math.floor(now / 1000) - days * 86_400)
+  const filter = { 'match[]': search, state: ['firing', 'resolved'] }
+  const list = useApi<IncidentList>(names.length === 0 ? '' : incidentsApi, filter, 0, { start }).answer?.data
+  if (list === undefined) return null
+  const firingFirst = list.incidents.toSorted((a, b) => Number(a.endMs !== null) - Number(b.endMs !== null))
   return (
-    <p class="notice">
-      The alert <b class="name">{rule.name}</b> has this expression.{' '}
-      {alerts.length > shownMax ? (
-        <a href={`alerts?${new URLSearchParams({ search: rule.name }).toString()}`}>Its {alerts.length} alerts</a>
-      ) : alerts.length === 0 ? (
-        <a href={alertLink({ alertname: rule.name })}>It does not fire now: its story</a>
-      ) : (
-        <>
-          {alerts.length === 1 ? '' : 'Active now: '}
-          {alerts.map(({ labels }, i) => (
-            <Fragment key={i}>
-              {i > 0 && ', '}
-              <a class="name" href={alertLink(labels)}>
-                {alerts.length === 1 ? 'Its story' : seriesText(labels, same)}
-              </a>
-            </Fragment>
-          ))}
-        </>
-      )}
-    </p>
+    <div class="notice">
+      <p>
+        The alert <b class="name">{names.join(', ')}</b> has this expression.{' '}
+        {list.total === 0 && `It did not fire in the last ${days} days.`}
+        {list.total > shownMax && <a href={listLink({ search, last: `${days}d` })}>All {countText(list.total)} incidents</a>}
+      </p>
+      <IncidentRows incidents={firingFirst.slice(0, shownMax)} now={now} />
+    </div>
   )
 }

@@ -1,0 +1,24 @@
+// The annotations of an alert. Web addresses in them are links, and everything else is text.
+import { Fragment } from 'preact'
+import { Long, WebLink } from '../parts/elements.tsx'
+import { shortened, type LabelSet } from '../text.ts'
+import { splitAtLinks } from './links-in-text.ts'
+
+const sentences = ['summary', 'description']
+
+export function Annotations({ annotations }: { annotations: LabelSet }) {
+  const names = [
+    ...sentences.filter((name) => name in annotations),
+    ...Object.keys(annotations).filter((name) => !sentences.includes(name)),
+  ]
+  return names.map((name) => (
+    <p key={name} class={`incident-annotation ${name === 'summary' ? 'incident-summary' : ''}`}>
+      {!sentences.includes(name) && <span class="quiet">{name}: </span>}
+      <bdi>
+        {splitAtLinks(annotations[name]!).map((part, i) => (
+          <Fragment key={i}>{i % 2 === 0 ? <Long text={shortened(part)} most={1_000} /> : <WebLink to={part}>{part}</WebLink>}</Fragment>
+        ))}
+      </bdi>
+    </p>
+  ))
+}

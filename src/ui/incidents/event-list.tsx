@@ -1,0 +1,60 @@
+// Events with their exact times, one in each line.
+import { eventText, type TimelineRow } from '../../../protocols/http/incident-text.ts'
+import type { Incident, IncidentEvent } from '../../../protocols/http/incidents.ts'
+import { useState } from 'preact/hooks'
+import { Button, Long, State } from '../parts/elements.tsx'
+import { exactClock, formatWith } from './incident-text.ts'
+
+export type ShownEvent = TimelineRow & Readonly<{ level: 'good' | 'bad' | 'waiting' | 'off'; link?: string; isChange?: boolean }>
+
+function levelOf(event: IncidentEvent): ShownEvent['level'] {
+  if (event.kind === 'notified') return event.outcome === 'sent' ? 'good' : 'bad'
+  if (event.kind === 'ended') return event.reason === 'resolved' ? 'good' : 'off'
+  return event.kind === 'fired' ? 'bad' : event.kind === 'pending' ? 'waiting' : 'off'
+}
+
+/** The events in the record of an incident. `isChange` marks the changes of its state. */
+export function recordedEvents({ timeline, firedMs }: Incident, linksSilences: boolean): ShownEvent[] {
+  return timeline.map((event) => ({
+    atMs: event.atMs,
+    text: eventText(
+      event,
+      firedMs !== null,
+      formatWith((ms) => exactClock(ms, event.atMs)),
+    ),
+    level: levelOf(event),
+    isChange: ['pending', 'fired', 'ended'].includes(event.kind),
+    ...(linksSilences && event.kind === 'silenced' && { link: `silences?id=${event.silenceId}` }),
+  }))
+}
+
+type Props = Readonly<{
+  events: readonly ShownEvent[]
+  /** Times of this day are shown without their date. Default: today. */
+  dayMs?: number
+  /** Further events open on a click. */
+  shownMax?: number
+}>
+
+export function EventList({ events, dayMs, shownMax = Infinity }: Props) {
+  const [isWhole, setWhole] = useState(false)
+  if (events.length === 0) return null
+  return (
+    <>
+      <ol class="incident-events">
+        {(isWhole ? events : events.slice(0, shownMax)).map(({ atMs, text, level, link, isChange = false }, i) => (
+          <li key={i} class={isChange ? 'incident-change' : undefined}>
+            <time dateTime={new Date(atMs).toISOString()}>{exactClock(atMs, dayMs)}</time>
+            <State of={level}>{null}</State>
+            <span>{link === undefined ? <Long text={text} /> : <a href={link}>{text.slice(0, 500)}</a>}</span>
+          </li>
+        ))}
+      </ol>
+      {events.length > shownMax && (
+        <Button class="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
+          {isWhole ? 'Show fewer' : `Show all ${events.length}`}
+        </Button>
+      )}
+    </>
+  )
+}

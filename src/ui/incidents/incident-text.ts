@@ -1,0 +1,46 @@
+// Links to incidents, and their states and times in words.
+import type { Format } from '../../../protocols/http/incident-text.ts'
+import { incidentsPath, type ListedIncident } from '../../../protocols/http/incidents.ts'
+import { levelOf } from '../alerts/severity.ts'
+import { nowMs } from '../server/clock.ts'
+import { chosenZone, durationText, seriesText, timeText, type LabelSet } from '../text.ts'
+
+export type Range = Readonly<{ startMs: number; endMs: number }>
+
+/** Relative, like all addresses of the application. */
+export const incidentsApi = incidentsPath.slice(1)
+
+export const incidentLink = (id: string): string => `incident?${new URLSearchParams({ id }).toString()}`
+export const listLink = (parameters: Readonly<Record<string, string>>): string => `incidents?${new URLSearchParams(parameters).toString()}`
+
+/** A range as parameters of the API. */
+export const inSeconds = ({ startMs, endMs }: Range) => ({ start: String(startMs / 1000), end: String(endMs / 1000) })
+
+/** `03:02:15`, with the date if that differs from the one of `dayMs`. */
+export function exactClock(ms: number, dayMs = nowMs()): string {
+  const text = timeText(ms)
+  return text.slice(text.startsWith(timeText(dayMs).slice(0, 10)) ? 11 : 5)
+}
+
+/** In whole seconds, like the times between which it lies. */
+export const lengthText = (ms: number): string => (ms < 500 ? '0 s' : durationText(Math.round(ms / 1000) * 1000))
+
+/** How long it has fired or, if it never did, has been pending. */
+export const lengthOf = ({ startMs, firedMs, endMs, endReason }: ListedIncident, now: number): string =>
+  `${endReason === 'unknown' ? 'about ' : ''}${lengthText((endMs ?? now) - (firedMs ?? startMs))}`
+
+export function stateOf({ state, endReason, labels }: ListedIncident) {
+  if (state === 'firing') return { of: levelOf(labels), word: 'firing' } as const
+  if (state === 'pending') return { of: 'waiting', word: 'pending' } as const
+  if (state === 'cleared') return { of: 'off', word: 'never fired' } as const
+  return endReason === 'resolved' ? ({ of: 'good', word: 'resolved' } as const) : ({ of: 'off', word: 'ended' } as const)
+}
+
+export const hasLabels = (labels: LabelSet, wanted: LabelSet): boolean =>
+  Object.entries(wanted).every(([name, value]) => labels[name] === value)
+export const areSameLabels = (a: LabelSet, b: LabelSet): boolean => hasLabels(a, b) && hasLabels(b, a)
+
+export const formatWith = (time: Format['time']): Format => ({ time, duration: lengthText, labels: (labels) => seriesText(labels) })
+
+/** The zone of all shown times, such as `Europe/Berlin`. */
+export const zoneName = (): string => chosenZone() ?? new Intl.DateTimeFormat().resolvedOptions().timeZone

@@ -1,0 +1,122 @@
+// Loads what else happened around an incident: events of targets, and other alerts.
+import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
+import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
+import { escapedRegex } from '../alerts/matchers.ts'
+import { smallest } from '../graphs/extremes.ts'
+import { callApi, gapsIn, type Parameters } from '../server/api.ts'
+import { nowMs } from '../server/clock.ts'
+import { useGaps, useLoad, type Loaded } from '../server/load.ts'
+import { countText, seriesText, type LabelSet } from '../text.ts'
+import { incidentsApi, exactClock, incidentLink, inSeconds, listLink, type Range } from './incident-text.ts'
+import { rangeParameters } from './ranges.ts'
+import { changedTargetsQuery, eventMetrics, isRelated, targetEvents, type NearbyEvent } from './target-events.ts'
+
+/** Both lists have the oldest event first. `notes` say what was left out, and `gaps` are the server's warnings. */
+export type Nearby = Readonly<{
+  related: readonly NearbyEvent[]
+  elsewhere: readonly NearbyEvent[]
+  notes: readonly string[]
+  gaps: readonly string[]
+}>
+
+const minuteMs = 60_000
+const beforeMs = 30 * minuteMs
+const afterMs = 5 * minuteMs
+/** These bound the samples that a page reads. */
+const firstPartMs = 60 * minuteMs
+const targetsMax = 25
+const alertsMax = 500
+/** More alerts with the same name are one line, because a failed machine causes many. */
+const namesakesMax = 3
+
+/** The cause is often detected slightly later than the alert. */
+export const rangeBefore = (startMs: number): Range => ({ startMs: startMs - beforeMs, endMs: startMs + minuteMs })
+
+/** The whole incident with the time around it; of a long one, only its beginning and its end. */
+export function rangesAround({ startMs, endMs }: Pick<ListedIncident, 'startMs' | 'endMs'>): Range[] {
+  const first = { startMs: startMs - beforeMs, endMs: startMs + firstPartMs }
+  if (endMs === null) return [first]
+  const last = { startMs: endMs - beforeMs, endMs: endMs + afterMs }
+  return last.startMs <= first.endMs ? [{ ...first, endMs: last.endMs }] : [first, last]
+}
+
+type Subject = Readonly<{ id: string; labels: LabelSet }>
+
+/** Refreshes until the ranges have passed. */
+export function useNearby(subject: Subject, ranges: readonly Range[], now: number): Loaded<Nearby> {
+  const load = async (signal: AbortSignal): Promise<Nearby> => {
+    const parts = await Promise.all(ranges.map((range) => loadRange(subject, range, signal)))
+    const events = parts.flatMap((part) => part.events).sort((a, b) => a.atMs - b.atMs)
+    return {
+      related: events.filter(({ labels }) => isRelated(labels, subject.labels)),
+      elsewhere: events.filter(({ labels }) => !isRelated(labels, subject.labels)),
+      notes: parts.flatMap(({ notes }) => notes),
+      gaps: parts.flatMap(({ gaps }) => gaps),
+    }
+  }
+  const tick = JSON.stringify(ranges.map(({ endMs }) => Math.min(now, endMs + minuteMs)))
+  const loaded = useLoad(JSON.stringify(subject), load, { tick })
+  useGaps(loaded.answer?.gaps)
+  return loaded
+}
+
+async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
+  // Series would seem to have ended in the future
+  const range = { startMs: whole.startMs, endMs: Math.min(whole.endMs, nowMs()) }
+  const warnings: string[] = []
+  const request = async <T>(path: string, parameters: Parameters): Promise<T> => {
+    const response = await callApi<T>(path, parameters, signal)
+    warnings.push(...response.warnings)
+    return response.data
+  }
+  const query = async (text: string) => (await request<SeriesData>('api/v1/query', { query: text, time: inSeconds(range).end })).result
+  const [changed, list] = await Promise.all([
+    query(changedTargetsQuery(range)),
+    request<IncidentList>(incidentsApi, { ...inSeconds(range), limit: String(alertsMax) }),
+  ])
+  const rank = (labels: LabelSet): number => (isRelated(labels, subject.labels) ? 0 : labels['job'] === subject.labels['job'] ? 1 : 2)
+  const targets = changed.map(({ metric }) => metric).sort((a, b) => rank(a) - rank(b))
+  const anyOf = (name: string): string =>
+    `${name}=~${JSON.stringify([...new Set(targets.slice(0, targetsMax).map((labels) => escapedRegex(labels[name] ?? '')))].join('|'))}`
+  const span = `${Math.ceil((range.endMs - range.startMs) / 1000)}s`
+  const series = targets.length === 0 ? [] : await query(`{__name__=~"${eventMetrics}", ${anyOf('job')}, ${anyOf('instance')}}[${span}]`)
+  const oldestListedMs = list.next === null ? -Infinity : list.incidents.at(-1)!.startMs
+  return {
+    events: [...targetEvents(series, range), ...alertEvents(list.incidents, subject, range)],
+    notes: [
+      ...(targets.length > targetsMax ? [`${countText(targets.length)} targets had events; those of ${targetsMax} are listed.`] : []),
+      ...(oldestListedMs > range.startMs ? [`Other alerts are listed only from ${exactClock(oldestListedMs)}: there were too many.`] : []),
+    ],
+    gaps: gapsIn(warnings),
+  }
+}
+
+function alertEvents(incidents: readonly ListedIncident[], subject: Subject, range: Range): NearbyEvent[] {
+  const isInRange = (ms: number | null): ms is number => ms !== null && ms >= range.startMs && ms <= range.endMs
+  const beginOf = ({ firedMs, startMs }: ListedIncident): number => firedMs ?? startMs
+  const others = incidents.filter(({ id }) => id !== subject.id)
+  const groups = Map.groupBy(others, ({ labels }) => JSON.stringify([labels['alertname'], isRelated(labels, subject.labels)]))
+  return [...groups.values()].flatMap((some): NearbyEvent[] => {
+    const { labels } = some[0]!
+    const name = labels['alertname'] ?? ''
+    const begun = some.filter((one) => isInRange(beginOf(one)))
+    if (begun.length > namesakesMax) {
+      const link = listLink({ search: `alertname=${JSON.stringify(name)}`, ...rangeParameters(range) })
+      return [
+        { atMs: smallest(begun.map(beginOf)), text: `${name}: the first of ${begun.length} alerts began`, labels, level: 'bad', link },
+      ]
+    }
+    const ended = some.filter(({ endMs, endReason }) => isInRange(endMs) && endReason === 'resolved')
+    const event = (one: ListedIncident, atMs: number, verb: string, level: NearbyEvent['level']): NearbyEvent => {
+      const shared = new Set(
+        Object.keys(one.labels).filter((label) => label === 'alertname' || one.labels[label] === subject.labels[label]),
+      )
+      const text = `${name} ${seriesText(one.labels, shared).replace(/^\{\}$/, '')}`.trim()
+      return { atMs, text: `${text} ${verb}`, labels: one.labels, level, link: incidentLink(one.id) }
+    }
+    return [
+      ...begun.map((one) => event(one, beginOf(one), one.firedMs === null ? 'became pending' : 'began to fire', 'bad')),
+      ...(ended.length > namesakesMax ? [] : ended.map((one) => event(one, one.endMs!, 'was resolved', 'good'))),
+    ]
+  })
+}

@@ -1,0 +1,138 @@
+// Finds restarts, deployments, new configurations and failed scrapes in the raw samples of targets, so their times are exact.
+import type { Point } from '../graphs/columns.ts'
+import type { LabelSet } from '../text.ts'
+import type { Range } from './incident-text.ts'
+
+export type RawSeries = Readonly<{ metric: LabelSet; values?: readonly Point[] }>
+
+export type NearbyEvent = Readonly<{
+  atMs: number
+  text: string
+  /** Of the target or alert. */
+  labels: LabelSet
+  level: 'bad' | 'good' | 'off'
+  link?: string
+}>
+
+const startMetric = 'process_start_time_seconds'
+const reloadMetric = 'prometheus_config_last_reload_success_timestamp_seconds'
+/** The values of these metrics are the times of events. */
+const timeMetrics = { node_boot_time_seconds: 'booted', [startMetric]: 'started', [reloadMetric]: 'read its configuration' }
+const versionMetrics = '.+_build_info'
+export const eventMetrics = ['up', ...Object.keys(timeMetrics), versionMetrics].join('|')
+
+/** A start time is computed from the boot time, so it varies by a second. */
+const jitterMs = 2_000
+/** A program reads its configuration while it starts. */
+const startupMs = 60_000
+
+/** A query, for the end of the range, of the targets that may have events. */
+export function changedTargetsQuery({ startMs, endMs }: Range): string {
+  const span = `${Math.ceil((endMs - startMs) / 1000)}s`
+  const versions = `{__name__=~"${versionMetrics}", version!=""}`
+  const changes = [
+    `changes(up[${span}]) > 0`,
+    ...Object.keys(timeMetrics).map((name) => `max_over_time(${name}[${span}]) > ${startMs / 1000}`),
+    `last_over_time(${versions}[${span}]) unless ${versions}`,
+  ]
+  return `group by (job, instance) (${changes.map((one) => `(${one})`).join(' or ')})`
+}
+
+/** What two targets, or a target and an alert, on the same machine have in common: `instance` without its port. */
+export const machineOf = (labels: LabelSet): string => (labels['instance'] ?? '').replace(/:\d+$/, '')
+
+/** Whether something is on the machine of an alert. An alert that names no machine is about its pod, namespace or job. */
+export function isRelated(labels: LabelSet, alert: LabelSet): boolean {
+  if (machineOf(alert) !== '' && machineOf(alert) === machineOf(labels)) return true
+  const name = (machineOf(alert) === '' ? ['pod', 'namespace', 'job'] : ['pod']).find((one) => one in alert)
+  return name === undefined ? machineOf(alert) === '' : labels[name] === alert[name]
+}
+
+type Version = Readonly<{ atMs: number; version: string }>
+/** `versions` has the samples of each metric with a version, the oldest first. */
+type Target = Readonly<{ labels: LabelSet; series: readonly RawSeries[]; versions: ReadonlyMap<string, readonly Version[]> }>
+
+export function targetEvents(all: readonly RawSeries[], { startMs, endMs }: Range): NearbyEvent[] {
+  const byTarget = Map.groupBy(all, ({ metric }) => JSON.stringify([metric['job'], metric['instance']]))
+  const targets = Array.from(byTarget.values(), (series): Target => {
+    const { metric: labels } = series.find(({ metric }) => metric['__name__'] === 'up') ?? series[0]!
+    return { labels, series, versions: versionsOf(series) }
+  })
+  return targets.flatMap((target) => eventsOf(target, targets)).filter(({ atMs }) => atMs >= startMs && atMs <= endMs)
+}
+
+function eventsOf(target: Target, all: readonly Target[]): NearbyEvent[] {
+  const { labels, series } = target
+  const name = `${labels['instance'] ?? ''} (${labels['job'] ?? ''})`.trim()
+  const event = (atMs: number, text: string, level: NearbyEvent['level'] = 'off') => ({ atMs, text: `${name} ${text}`, labels, level })
+  const samplesOf = (metric: string): (readonly Point[])[] =>
+    series.filter((one) => one.metric['__name__'] === metric).map(({ values = [] }) => values)
+  const timesOf = (metric: string): number[] =>
+    [...new Set(samplesOf(metric).flatMap((values) => values.map(([, value]) => Number(value) * 1000)))]
+      .sort((a, b) => a - b)
+      .filter((ms, i, times) => i === 0 || ms - times[i - 1]! > jitterMs)
+  const starts = timesOf(startMetric)
+  // The first scrape of a new version comes some time after its start
+  const deployments = versionChanges(target, all).map(({ afterMs, atMs, text }) => ({
+    atMs: starts.findLast((ms) => ms > afterMs - jitterMs && ms <= atMs + jitterMs) ?? atMs,
+    text,
+  }))
+  const isExplained = (metric: string, atMs: number): boolean =>
+    metric === startMetric
+      ? deployments.some((one) => one.atMs === atMs)
+      : metric === reloadMetric && starts.some((ms) => atMs > ms - jitterMs && atMs < ms + startupMs)
+  return [
+    ...Object.entries(timeMetrics).flatMap(([metric, text]) =>
+      timesOf(metric).flatMap((atMs) => (isExplained(metric, atMs) ? [] : [event(atMs, text)])),
+    ),
+    ...new Map(deployments.map(({ atMs, text }) => [`${atMs} ${text}`, event(atMs, `was deployed: ${text}`)])).values(),
+    ...samplesOf('up').flatMap((values) =>
+      values
+        .filter(([, value], i) => i > 0 && value !== values[i - 1]![1])
+        .map(([at, value]) => (value === '0' ? event(at * 1000, 'stopped answering', 'bad') : event(at * 1000, 'answered again', 'good'))),
+    ),
+  ]
+}
+
+/** A target may report several versions at once, such as those of its plug-ins. */
+function versionsOf(series: readonly RawSeries[]): Target['versions'] {
+  const withVersion = series.filter(({ metric }) => metric['__name__']?.endsWith('_build_info') === true && 'version' in metric)
+  return new Map(
+    Array.from(
+      Map.groupBy(withVersion, ({ metric }) => metric['__name__']!),
+      ([name, some]) => {
+        const samples = some.flatMap(({ metric, values = [] }) => values.map(([at]) => ({ atMs: at * 1000, version: metric['version']! })))
+        const scrapes = Array.from(
+          Map.groupBy(samples, ({ atMs }) => atMs),
+          ([atMs, same]) => ({ atMs, version: [...new Set(same.map(({ version }) => version))].sort().join(', ') }),
+        )
+        return [name, scrapes.sort((a, b) => a.atMs - b.atMs)]
+      },
+    ),
+  )
+}
+
+/** `afterMs` and `atMs` are the last sample of the old version and the first of the new one. */
+function versionChanges(target: Target, all: readonly Target[]): Readonly<{ afterMs: number; atMs: number; text: string }>[] {
+  return [...target.versions].flatMap(([metric, samples]) =>
+    samples.flatMap(({ atMs, version }, i) => {
+      const previous = samples[i - 1] ?? replacedVersion(target, metric, all)
+      if (previous === undefined || previous.version === version) return []
+      return [{ afterMs: i === 0 ? -Infinity : previous.atMs, atMs, text: `${previous.version} → ${version}` }]
+    }),
+  )
+}
+
+/** A new pod has a new address. It replaces a target of its job that was there earlier, and is gone now. */
+function replacedVersion({ labels, versions }: Target, metric: string, all: readonly Target[]): Version | undefined {
+  const own = versions.get(metric)!
+  const lastScrapeMs = ({ series }: Target): number => 1000 * Math.max(...series.map(({ values }) => values?.at(-1)?.[0] ?? 0))
+  const replaced = all.find((other) => {
+    const firstMs = other.versions.get(metric)?.[0]?.atMs ?? Infinity
+    const isSameJob = ['job', 'namespace', 'cluster'].every((name) => other.labels[name] === labels[name])
+    // Targets are scraped at different moments, so smaller differences prove nothing
+    const intervalMs = (own[1]?.atMs ?? Infinity) - own[0]!.atMs
+    return isSameJob && firstMs < own[0]!.atMs - intervalMs && lastScrapeMs(other) < own.at(-1)!.atMs - intervalMs
+  })
+  return replaced?.versions.get(metric)?.at(-1)
+}

@@ -1,0 +1,69 @@
+// The timeline of an incident: its record and the events of its machine, in the order of their times, and then events elsewhere.
+import { useState } from 'preact/hooks'
+import { markdownOf, shortenedTimelineNote } from '../../../protocols/http/incident-text.ts'
+import type { Incident } from '../../../protocols/http/incidents.ts'
+import { copyText } from '../browser/copy.ts'
+import { Button } from '../parts/elements.tsx'
+import { hasAlertmanager, showsAlertmanager, useFlags } from '../server/flags.ts'
+import { timeText } from '../text.ts'
+import { EventList, recordedEvents, type ShownEvent } from './event-list.tsx'
+import { exactClock, formatWith, incidentLink, zoneName } from './incident-text.ts'
+import { rangesAround, useNearby } from './nearby-events.ts'
+
+export function Timeline({ incident, now }: { incident: Incident; now: number }) {
+  const { id, labels, startMs, endMs, source } = incident
+  const flags = useFlags()
+  const ranges = rangesAround(incident)
+  const nearby = useNearby({ id, labels }, ranges, now)
+  const { related = [], elsewhere = [], notes: limits = [], gaps = [] } = nearby.answer ?? {}
+  const recorded = recordedEvents(incident, showsAlertmanager(flags))
+  const events: ShownEvent[] = [...related, ...recorded].sort((a, b) => a.atMs - b.atMs)
+  const before = events.filter(({ atMs }) => atMs < startMs)
+  const [first, last] = [ranges[0]!, ranges[1]]
+  const skipped = `from ${exactClock(first.endMs, startMs)}${last === undefined ? ' on' : ` to ${exactClock(last.startMs, startMs)}`}`
+  const notes = [
+    ...limits,
+    ...((endMs ?? now) > first.endMs ? [`Restarts, deployments and other alerts ${skipped} are not listed.`] : []),
+    ...(source === 'samples' ? ['This incident is older than the record, so only its labels and times are known.'] : []),
+    ...(source === 'rule' && flags !== null && !hasAlertmanager(flags)
+      ? ['Notifications and silences are not listed, because this server has no Alertmanager of its own.']
+      : []),
+  ]
+  const isComplete = nearby.state === 'current' && gaps.length === 0
+  const markdown = (): string => {
+    const missing = isComplete ? [] : ['Restarts, deployments and other alerts may be missing: not all of them could be loaded.']
+    const zone = `Times are in ${zoneName()}.`
+    const url = new URL(incidentLink(id), location.href).href
+    return markdownOf(incident, formatWith(timeText), url, { related, elsewhere, notes: [zone, ...notes, ...missing] })
+  }
+  return (
+    <div class="incident-timeline">
+      <CopyButton text={markdown} />
+      <h3>Shortly before</h3>
+      <EventList events={before} dayMs={startMs} />
+      {before.length === 0 && isComplete && <p class="quiet">No restart, deployment or other alert here in the half hour before.</p>}
+      <h3>The incident</h3>
+      <EventList events={events.slice(before.length)} dayMs={startMs} />
+      {elsewhere.length > 0 && <h3>Elsewhere at that time</h3>}
+      <EventList events={elsewhere} dayMs={startMs} shownMax={10} />
+      {[...(incident.isTimelineShortened ? [shortenedTimelineNote] : []), ...notes].map((note) => (
+        <p key={note} class="quiet">
+          {note}
+        </p>
+      ))}
+    </div>
+  )
+}
+
+function CopyButton({ text }: { text: () => string }) {
+  const [result, setResult] = useState('')
+  const copy = async (): Promise<void> => setResult((await copyText(text())) ? 'Copied' : 'The browser does not allow copying')
+  return (
+    <span class="incident-copy">
+      <span role="status">{result}</span>{' '}
+      <Button onClick={() => void copy()} onBlur={() => setResult('')}>
+        Copy as Markdown
+      </Button>
+    </span>
+  )
+}
