@@ -9,9 +9,10 @@ import { isLong, variants } from '../support/long-tests.ts'
 import { ServerHome } from '../support/server.ts'
 import { siteMissing, startSmallSite } from '../support/dashboards/small-site.ts'
 
-/** Pages that need parameters, or have several views. DOWN stands for the machine that is down, and UP for the other one. */
+/** Pages that need parameters, or have several views. DOWN stands for the machine that is down, UP for the other one. */
 const views = {
   alert: ['?alertname=TargetDown&instance=DOWN&job=node&severity=critical&zone=north'],
+  incident: ['?id=INCIDENT'],
   query: ['?g0.expr=node_load1&g0.show_exemplars=1', '?g0.expr=up&g0.tab=explain'],
   explore: ['?search=node_load5', '?metric=node_load1'],
   dashboard: ['?uid=promhive-machine&var-instance=UP&from=now-5m'],
@@ -35,11 +36,12 @@ const signs = { hang: /Loading …|running …|slow to respond/i, 500: /The disk
 describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`, { timeout: 600_000 }, () => {
   const ends = []
   const pending = new Set()
-  let site, browser, page, errors
+  let site, incident, browser, page, errors
 
   beforeAll(async () => {
     browser = await startBrowser()
     site = await startSmallSite(ends)
+    incident = (await (await fetch(`${site.server.url}/api/promhive/incidents?state=firing`)).json()).data.incidents[0].id
     const body = 'name: saved\nrules: [{record: one, expr: "1"}]'
     expect((await fetch(`${site.server.url}/config/v1/rules/alerts`, { method: 'POST', body })).status).toBe(202)
     const dashboard = { method: 'PUT', headers: { 'If-None-Match': '*' }, body: '{"uid":"own","title":"Own","panels":[]}' }
@@ -67,7 +69,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     page.goto(
       path.startsWith('am/')
         ? site.alertmanager + path.slice(2)
-        : `${site.server.url}/${path.replace('UP', site.machines[0]).replace('DOWN', site.machines[1])}`,
+        : `${site.server.url}/${path.replace('UP', site.machines[0]).replace('DOWN', site.machines[1]).replace('INCIDENT', incident)}`,
     )
   const text = () => page.innerText('body')
   const section = (name) => page.locator('section', { has: page.getByRole('heading', { name, exact: true }) })
@@ -211,7 +213,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
 
   it('tells what happened before an alert, or that this is unknown, and links to its machine', async () => {
     await open(alertPath)
-    for (const event of [/job="app".* stopped answering/, /job="node".* stopped answering/, /TargetDown .*job="app"/])
+    for (const event of [/\(node\) stopped answering/, /\(app\) stopped answering/, /TargetDown .*job="app"/])
       await eventually(() => section('Shortly before').innerText()).toMatch(event)
     await eventually(() => page.locator('a[href^="dashboard?"]').allInnerTexts()).toEqual(['Machine', 'Job node'])
     await page.getByRole('link', { name: 'Machine' }).click()

@@ -4,6 +4,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
+import { incidentRecord, writeRecord } from '../support/paging/incident-records.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 
@@ -23,7 +24,7 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     alertmanager = `http://${address}`
     const rules = [
       { alert: 'Always', expr: 'vector(1)' },
-      // The history of an alert that no rule has now
+      // The labels of an alert that no rule has now
       { record: 'ALERTS', expr: 'vector(1)', labels: { alertname: 'Past', alertstate: 'firing' } },
       ...['a', 'b'].map((job, i) => ({ record: 'level', expr: `vector(${i - 1})`, labels: { job } })),
     ]
@@ -35,6 +36,7 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
       },
       flags: ['--storage.workers=1', `--alertmanager.web.listen-address=${address}`],
     })
+    writeRecord(home.dataDirectory, 0, [incidentRecord({ alertname: 'Past' }, Date.now() - 2 * hourMs, Date.now() - hourMs)])
     browser = await startBrowser()
     server = await home.start(`--alertmanager.config.file=${join(home.path, 'am.yml')}`)
     await until('the alert', async () => (await server.api('alerts')).alerts.length === 1 || null)
@@ -64,7 +66,8 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     await page.getByText('It fired once').waitFor()
     await page.getByText('Goes to').waitFor()
     expect.soft(urls.filter((url) => url.includes('process_start_time')).length).toBeLessThan(5)
-    const isGraph = (url: string) => url.includes('query_range?query=ALERTS')
+    const isGraph = (url: string) => url.includes('query_range?')
+    await until('the graph', () => urls.some(isGraph) || null)
     const end = Number(parameter(urls.findLast(isGraph), 'end'))
     const next = page.waitForRequest((request) => isGraph(request.url()) && Number(parameter(request.url(), 'end')) > end)
     await Promise.all([next, page.clock.fastForward(30_000)])

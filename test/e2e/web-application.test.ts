@@ -151,6 +151,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       ['explore?metric=hostile', 'avg (hostile)'],
       ['alerts', 'firing'],
       ['alert?alertname=Hostile', 'Who was notified'],
+      ['incidents', 'Backtest'],
       ['notifications', 'Why was somebody notified'],
       ['silences', 'No silences'],
       ['rules', 'every 1 s'],
@@ -362,7 +363,10 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.getByRole('dialog').waitFor({ state: 'detached' })
     // as messages lead there
     await page.goto(`${server.url}/graph?g0.expr=hostile&g0.tab=1`)
-    await page.getByText('Active now').waitFor()
+    await page.getByRole('link', { name: 'Hostile' }).first().click()
+    await page.getByText('Silenced by kim').first().waitFor()
+    expect(await text()).toContain(markup)
+    expect(await page.locator('main img, a[href^="javascript"]').count()).toBe(0)
     await page.goto(`${alertmanager}/#/alerts?silenced=true`)
     const source = new URL((await page.getByRole('link', { name: 'Hostile' }).first().getAttribute('href')) ?? '')
     expect(source.hash).toContain('region=north')

@@ -1,7 +1,7 @@
 // Alerts in an Alertmanager, and its decisions about them.
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import type { Parameters } from '../server/api.ts'
-import { equalMatchers, matcherText } from './matchers.ts'
+import { equalMatchers, matchersText } from './matchers.ts'
 import type { LabelSet } from '../text.ts'
 
 export type SentAlert = Readonly<{
@@ -105,19 +105,14 @@ export function finderOf<T extends Readonly<{ labels: LabelSet }>>(sent: readonl
   }
 }
 
-/** Selects the series in which Prometheus records the states of an alert. @param more an additional matcher. */
-export const alertsSelector = (labels: LabelSet, more = ''): string => `ALERTS${selectorOf(labels, more)}`
-
-export const selectorOf = (labels: LabelSet, more = ''): string =>
-  `{${[...equalMatchers(labels).map(matcherText), ...(more === '' ? [] : [more])].join(', ')}}` // prettier-ignore
+export const selectorOf = (labels: LabelSet): string => `{${matchersText(equalMatchers(labels))}}`
 
 /**
  * A query for the time, in seconds, at which each alert began that is active now and was active five minutes ago.
  * The value of ALERTS_FOR_STATE is the time that the rule knows, which changes at a restart.
  * So the right time is the first value after the last gap or, without a gap within the day, the lowest value of the day.
- * @param selector `{…}`, or '' for all alerts.
  */
-export function beginsQuery(selector: string): string {
-  const series = `ALERTS_FOR_STATE${selector}`
+export function beginsQuery(): string {
+  const series = 'ALERTS_FOR_STATE'
   return `(last_over_time((${series} unless ${series} offset 5m)[1d:5m]) or min_over_time(${series}[1d])) and ${series} offset 5m`
 }

@@ -19,6 +19,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   const recorded = recordedEvents(incident, showsAlertmanager(flags))
   const events: ShownEvent[] = [...related, ...recorded].sort((a, b) => a.atMs - b.atMs)
   const before = events.filter(({ atMs }) => atMs < startMs)
+  const after = endMs === null ? [] : events.filter(({ atMs }) => atMs > recorded.at(-1)!.atMs)
   const [first, last] = [ranges[0]!, ranges[1]]
   const skipped = `from ${exactClock(first.endMs, startMs)}${last === undefined ? ' on' : ` to ${exactClock(last.startMs, startMs)}`}`
   const notes = [
@@ -43,7 +44,9 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
       <EventList events={before} dayMs={startMs} />
       {before.length === 0 && isComplete && <p class="quiet">No restart, deployment or other alert here in the half hour before.</p>}
       <h3>The incident</h3>
-      <EventList events={events.slice(before.length)} dayMs={startMs} />
+      <EventList events={events.slice(before.length, events.length - after.length)} dayMs={startMs} />
+      {after.length > 0 && <h3>Afterwards</h3>}
+      <EventList events={after} dayMs={startMs} />
       {elsewhere.length > 0 && <h3>Elsewhere at that time</h3>}
       <EventList events={elsewhere} dayMs={startMs} shownMax={10} />
       {[...(incident.isTimelineShortened ? [shortenedTimelineNote] : []), ...notes].map((note) => (

@@ -1,5 +1,6 @@
 // Records of incidents for tests.
-import type { IncidentRecord, RecordedEvent } from '../../../protocols/bus/incident-records.ts'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { encodeFrame, type IncidentRecord, type RecordedEvent } from '../../../protocols/bus/incident-records.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 
 export function pageEvent(atMs: number, changes: object = {}): RecordedEvent {
@@ -27,4 +28,11 @@ export function incidentRecord(
     isShortened: false,
     ...changes,
   }
+}
+
+/** Writes the record of a server that has not started yet. */
+export function writeRecord(dataDirectory: string, beganMs: number, records: readonly IncidentRecord[]): void {
+  const frames = [encodeFrame({ kind: 'bounds', beganMs, floors: [] }), ...records.map((record) => encodeFrame({ kind: 'incident', record }))]
+  mkdirSync(`${dataDirectory}/incidents`, { recursive: true })
+  writeFileSync(`${dataDirectory}/incidents/records`, Buffer.concat(frames))
 }

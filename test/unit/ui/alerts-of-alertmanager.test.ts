@@ -39,7 +39,7 @@ it('an alert began after its last gap, whatever its rule says since a restart', 
   ALERTS_FOR_STATE{alertname="Again"} 1000x10 stale _x9 2000x10
   ALERTS_FOR_STATE{alertname="New"} 1000x5 stale _x22 6000x3
 
-eval instant at 31m ${beginsQuery('')}
+eval instant at 31m ${beginsQuery()}
   ALERTS_FOR_STATE{alertname="Restarted"} 1000
   ALERTS_FOR_STATE{alertname="Again"} 2000
 `

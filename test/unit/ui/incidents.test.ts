@@ -1,0 +1,63 @@
+// What the pages of incidents find in samples, annotations and their addresses.
+import { expect, it } from 'vitest'
+import { splitAtLinks } from '../../../src/ui/incidents/links-in-text.ts'
+import { selectorsOf } from '../../../src/ui/incidents/list-filter.ts'
+import { isRelated, targetEvents } from '../../../src/ui/incidents/target-events.ts'
+
+/** A sample every 10 s from 1,000 s; `_` stands for none. */
+const series = (name, instance, values, more = {}) => ({
+  metric: { __name__: name, job: 'shop', instance, ...more },
+  values: values.split(' ').flatMap((value, i) => (value === '_' ? [] : [[1_000 + 10 * i, value]])),
+})
+const version = (instance, text, values) => series('shop_build_info', instance, values, { version: text })
+const started = (instance, values) => series('process_start_time_seconds', instance, values)
+
+// prettier-ignore
+it.each([
+  ['nothing', [series('up', 'a', '1 1 1'), started('a', '5 5 5'), version('a', '1', '1 1 1')], []],
+  ['an outage', [series('up', 'a', '1 0 0 1'), version('a', '1', '1 _ _ 1')], ['1010 a stopped answering', '1030 a answered again']],
+  ['a restart whose time varies', [started('a', '5 1007 1008 1007')], ['1007 a started']],
+  ['a reload, but not the one at the start', [started('a', '1001 1001'), series('prometheus_config_last_reload_success_timestamp_seconds', 'a', '1003 1500')],
+    ['1001 a started', '1500 a read its configuration']],
+  ['a deployment and its rollback', [started('a', '5 1007 1007 1024'), version('a', '1.41', '1 _ _ 1'), version('a', '1.42', '_ 1 1 _')],
+    ['1007 a was deployed: 1.41 → 1.42', '1024 a was deployed: 1.42 → 1.41']],
+  ['a deployment without a start time', [version('a', '1', '1 _'), version('a', '2', '_ 1')], ['1010 a was deployed: 1 → 2']],
+  ['two versions at once', [version('a', '1', '1 1 1'), version('a', '2', '1 1 1')], []],
+  ['a pod that replaces another', [version('a', '1', '1 1 1 _ _'), version('b', '2', '_ _ 1 1 1'), started('b', '_ _ 1015 1015 1015')],
+    ['1015 b was deployed: 1 → 2']],
+  ['a machine that joins another', [version('a', '1', '1 1 1 1 1'), version('b', '2', '_ _ 1 1 1'), started('b', '_ _ 1015 1015 1015')],
+    ['1015 b started']],
+])('finds %s', (_, all, expected) => {
+  const events = targetEvents(all, { startMs: 1_000_000, endMs: 2_000_000 })
+  expect(events.map(({ atMs, text }) => `${atMs / 1000} ${text.replace(' (shop)', '')}`)).toEqual(expected)
+})
+
+it.each([
+  [{ instance: 'db:9187' }, { instance: 'db:9100' }, true],
+  [{ instance: 'web:9100', job: 'node' }, { instance: 'db:9100', job: 'node' }, false],
+  [{ instance: '10.0.0.1:80', pod: 'a' }, { instance: 'exporter:8080', pod: 'a' }, true],
+  [{ instance: 'web:80', job: 'shop' }, { job: 'shop' }, true],
+  [{ instance: 'web:80', job: 'bank' }, { job: 'shop' }, false],
+  [{ instance: 'web:80' }, {}, true],
+])('%j is related to the alert %j: %s', (labels, alert, expected) => {
+  expect(isRelated(labels, alert)).toBe(expected)
+})
+
+it.each([
+  ['see https://a/b?c=1&d=2.', ['https://a/b?c=1&d=2']],
+  ['(http://a/b_(c)), [wiki](HTTP://[::1]:80/d) or <https://e|f>', ['http://a/b_(c)', 'HTTP://[::1]:80/d', 'https://e']],
+  ['http://a/\u202egnp.exe', ['http://a/']],
+  ['javascript:alert(1) data:text/html,a //a ftp://a http:// xhttp://a', []],
+])('finds the links in %s', (text, links) => {
+  const parts = splitAtLinks(text)
+  expect([parts.filter((_, i) => i % 2 === 1), parts.join('')]).toEqual([links, text])
+})
+
+it.each([
+  [' ', []],
+  ['job=node, a!~"b"', ['{job="node", a!~"b"}']],
+  ['a.b', ['{alertname=~"(?i).*a\\\\.b.*"}', '{instance=~"(?i).*a\\\\.b.*"}']],
+  ['job="node', null],
+])('reads the filter %j', (search, expected) => {
+  expect(selectorsOf(search)).toEqual(expected)
+})
