@@ -20,8 +20,8 @@ const { values: options, positionals } = parseArgs({
     jobs: { type: 'string', default: String(Math.min(8, availableParallelism())) },
   },
 })
-/** The time that the tests of one mutant may take in each round. Most mutants are caught in the first. */
-const roundsMs = [300, 3_000]
+/** The time that the tests of one mutant may take in each round. Most mutants are caught in the first. Only guards get the last. */
+const roundsMs = [300, 2_000, 20_000]
 const jobs = [...Array(Number(options.jobs)).keys()]
 const read = (path) => readFileSync(join(root, path), 'utf8')
 const find = (patterns) => [...new Set(globSync(patterns, { cwd: root }))].sort()
@@ -54,14 +54,15 @@ function loadsAny(file: string, paths: readonly string[]): boolean {
   return paths.some((path) => loaded.has(path))
 }
 
-/** Divides the tests that reach a mutant into rounds: first those that import its file, and the quickest first. */
+/** Divides a mutant's tests into rounds: first those that import its file or a helper that does, and the quickest first. */
 function roundsOf(mutant: Mutant, tests: readonly Test[]): Test[][] {
-  const rank = ({ file, ms }) => (importsOf(file).includes(mutant.path) ? ms / 100 : ms)
+  const isImported = (file) => importsOf(file).some((path) => path === mutant.path || (path.startsWith('test/') && isImported(path)))
+  const rank = ({ file, ms }) => (isImported(file) ? ms / 100 : ms)
   const rounds = roundsMs.map(() => [])
   let spentMs = 0
   for (const [i, test] of tests.toSorted((a, b) => rank(a) - rank(b)).entries()) {
     const round = i === 0 ? 0 : roundsMs.findIndex((ms) => spentMs + test.ms <= ms)
-    if (round < 0) continue
+    if (round < 0 || (round === roundsMs.length - 1 && !isGuard(mutant))) continue
     spentMs += test.ms
     rounds[round].push(test)
   }
