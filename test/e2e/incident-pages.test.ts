@@ -109,7 +109,7 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     const [paged] = (await site.notification(0)).alerts
     await page.goto(paged.generatorURL)
     await page.getByRole('link', { name: 'TargetDown' }).click()
-    await eventually(text).toMatch(/firing for[^]*stopped answering[^]*Notified team \(webhook\[0\]\) that it is firing/)
+    await eventually(text).toMatch(/firing for[^]*stopped answering[^]*Notified team \(webhook\) that it is firing/)
     const address = page.url()
     await page.locator('canvas').waitFor()
     await inspect('incident-firing')
@@ -118,6 +118,8 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     await page.getByLabel('Note').fill('rolling out a fix')
     await page.keyboard.press('Enter')
     await page.getByText('Acknowledged by kim: rolling out a fix', { exact: true }).waitFor()
+    await button('Withdraw').waitFor()
+    await screenshot(page, 'incident-acknowledged')
     site.deploy('1.42')
     const [first] = (await site.notification(1)).alerts
     await page.getByText('resolved after').waitFor()
@@ -132,7 +134,9 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
 
     await page.goto(site.received.slack[0].attachments[0].title_link)
     await page.waitForURL(address)
-    await eventually(text).toMatch(/Pending\n[^]*Firing\n[^]*was deployed: 1\.41 → 1\.42[^]*Resolved\n[^]*Afterwards[^]*TargetDown began to fire/)
+    await eventually(text).toMatch(
+      /Pending\n[^]*Firing\n[^]*was deployed: 1\.41 → 1\.42[^]*Resolved\n[^]*Afterwards[^]*TargetDown began to fire/,
+    )
     expect(await text()).toContain(`Fired\n${shown(first.startsAt)}\nResolved\n${shown(first.endsAt)}\nValue\n0\nExpression\nup == 0`)
     expect(await text()).toContain('<b>Not</b> javascript:alert(1)')
     expect(await page.locator('.incident-annotation a').allInnerTexts()).toEqual([
@@ -142,20 +146,26 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     await button('Copy as Markdown').click()
     await page.getByText('Copied').waitFor()
     const markdown = await page.evaluate('navigator.clipboard.readText()')
-    for (const part of [`| ${shown(first.startsAt)} | Firing |`, 'Acknowledged by kim', '1.41 → 1.42 |', `<${address}>`, 'Asia/Tokyo']) expect(markdown).toContain(part)
+    for (const part of [`| ${shown(first.startsAt)} | Firing |`, 'Acknowledged by kim', '1.41 → 1.42 |', `<${address}>`, 'Asia/Tokyo'])
+      expect(markdown).toContain(part)
     expect(markdown.match(/^\| \d/gm)).toHaveLength(await page.locator('.incident-events li').count())
     for (let i = 0; i < 3; i++) await button('Zoom in').press('Enter')
     const { from, to } = Object.fromEntries(new URL(page.url()).searchParams)
     expect(Date.parse(to) - Date.parse(from)).toBeLessThan(3 * minuteMs)
+    expect(Date.parse(to)).toBeGreaterThan(Date.parse(first.endsAt))
     await inspect('incident-resolved')
 
-    const both = [second, first].map(({ startsAt, endsAt }) => expect.stringContaining(`${shown(startsAt).slice(11)} – ${shown(endsAt).slice(11)}`))
+    const both = [second, first].map(({ startsAt, endsAt }) =>
+      expect.stringContaining(`${shown(startsAt).slice(11)} – ${shown(endsAt).slice(11)}`),
+    )
     await page.goto(paged.generatorURL)
     await eventually(rows).toEqual(both)
     await screenshot(page, 'query')
     await page.goto(`${site.url}/alert?${new URLSearchParams(paged.labels)}`)
     await eventually(rows).toEqual(both)
-    await eventually(text).toMatch(/is down[^]*that it is resolved[^]*that it is firing[^]*Shortly before[^]*1\.41 → 1\.42[^]*It fired 2 times/)
+    await eventually(text).toMatch(
+      /is down[^]*that it is resolved[^]*that it is firing[^]*Shortly before[^]*1\.41 → 1\.42[^]*It fired 2 times/,
+    )
     await page.getByRole('link', { name: 'Runbook', exact: true }).waitFor()
     await inspect('alert-resolved')
     await page.getByRole('link', { name: 'Incidents', exact: true }).click()
@@ -194,7 +204,9 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
 
     await page.setExtraHTTPHeaders(bearer('admin'))
     await page.goto(`${server.url}/incidents?last=7d`)
-    await eventually(ranking).toEqual([/Flapping\s+101\s+101\s+0\s+101/, /DiskFull\s+2\s+2\s+2\s+0/, /Slow\s+1\s+1\s+1\s+1/].map((row) => expect.stringMatching(row)))
+    await eventually(ranking).toEqual(
+      [/Flapping\s+101\s+101\s+0\s+101/, /DiskFull\s+2\s+2\s+2\s+0/, /Slow\s+1\s+1\s+1\s+1/].map((row) => expect.stringMatching(row)),
+    )
     await button('At night').click()
     await eventually(async () => (await ranking())[0]).toContain('DiskFull')
     await button('Older').click()
@@ -211,7 +223,9 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     }
     await page.reload()
     await eventually(count).toBe(2)
-    await page.goto(`${server.url}/incidents?last=7d&receiver=chat&search=db0.`)
+    await page.goto(`${server.url}/incidents?last=7d&search=db0.`)
+    await page.getByLabel('Receiver').selectOption('chat')
+    await page.waitForURL(/receiver=chat/)
     await eventually(count).toBe(2)
     await page.getByRole('listitem').getByRole('link', { name: 'Slow' }).click()
     await eventually(text).toMatch(/Sent by\s+another server[^]*DiskFull.* began to fire[^]*Elsewhere at that time[^]*db1/)

@@ -31,7 +31,7 @@ export type GraphProps = Readonly<{
 
 function defaultRange({ startMs, endMs }: GraphProps['around'], now: number): Range {
   const marginMs = ((endMs ?? now) - startMs) / 3
-  return { startMs: startMs - Math.max(15 * minuteMs, marginMs), endMs: Math.min(now, (endMs ?? now) + Math.max(5 * minuteMs, marginMs)) }
+  return { startMs: startMs - Math.max(10 * minuteMs, marginMs), endMs: Math.min(now, (endMs ?? now) + Math.max(5 * minuteMs, marginMs)) }
 }
 
 export function IncidentGraph({ expr, forMs, labels, unit, around, chosen, choose, now }: GraphProps) {
@@ -62,8 +62,9 @@ export function IncidentGraph({ expr, forMs, labels, unit, around, chosen, choos
   }
   const lengthMs = wanted.endMs - wanted.startMs
   const move = (start: number, end: number) => () => zoom(wanted.startMs + start * lengthMs, wanted.endMs + end * lengthMs)
-  // Zooming in keeps the start of the incident in its place
-  const share = around.startMs > wanted.startMs && around.startMs < wanted.endMs ? (around.startMs - wanted.startMs) / lengthMs : 0.5
+  // Zooming in removes the time around the incident first
+  const [beforeMs, afterMs] = [around.startMs - wanted.startMs, wanted.endMs - (around.endMs ?? wanted.endMs)]
+  const share = beforeMs > 0 && afterMs >= 0 && beforeMs < lengthMs ? beforeMs / (beforeMs + afterMs) : 0.5
   return (
     <section class="panel">
       <p class="line">

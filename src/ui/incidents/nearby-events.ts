@@ -62,7 +62,7 @@ export function useNearby(subject: Subject, ranges: readonly Range[], now: numbe
 
 async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
   // Series would seem to have ended in the future
-  const range = { startMs: whole.startMs, endMs: Math.min(whole.endMs, nowMs()) }
+  const range = { startMs: whole.startMs, endMs: Math.max(whole.startMs + 1_000, Math.min(whole.endMs, nowMs())) }
   const warnings: string[] = []
   const request = async <T>(path: string, parameters: Parameters): Promise<T> => {
     const response = await callApi<T>(path, parameters, signal)

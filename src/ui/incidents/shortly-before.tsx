@@ -7,7 +7,9 @@ export function ShortlyBefore({ incident: { id, labels, startMs }, now }: { inci
   const { state, answer } = useNearby({ id, labels }, [rangeBefore(startMs)], now)
   if (answer === null) return null
   // Those of the same machine come first, and the latest of them first
-  const events = [...answer.related.toReversed(), ...answer.elsewhere.toReversed()]
+  const events = [...answer.related.toReversed(), ...answer.elsewhere.toReversed()].filter(
+    ({ atMs, level }) => atMs <= startMs || level === 'bad',
+  )
   return (
     <>
       {events.length === 0 && state === 'current' && answer.gaps.length === 0 && (

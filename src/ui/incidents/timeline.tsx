@@ -38,7 +38,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
     return markdownOf(incident, formatWith(timeText), url, { related, elsewhere, notes: [zone, ...notes, ...missing] })
   }
   return (
-    <div class="incident-timeline">
+    <>
       <CopyButton text={markdown} />
       <h3>Shortly before</h3>
       <EventList events={before} dayMs={startMs} />
@@ -54,7 +54,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
           {note}
         </p>
       ))}
-    </div>
+    </>
   )
 }
 

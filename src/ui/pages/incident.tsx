@@ -75,9 +75,11 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
       {incident.source === 'samples' && rule !== null && <p class="quiet">The graph shows the rule as it is now.</p>}
       {rule !== null && <LaterGraph expr={rule.expr} forMs={rule.forMs} around={incident} {...{ labels, unit, chosen, choose, now }} />}
       {rule !== null && <AlertDashboards expr={rule.expr} labels={labels} sinceMs={startMs} untilMs={endMs} />}
-      <Section title="Timeline">
-        <Timeline incident={incident} now={now} />
-      </Section>
+      <div class="incident-timeline">
+        <Section title="Timeline">
+          <Timeline incident={incident} now={now} />
+        </Section>
+      </div>
       <p>
         <a href={listLink({ search: selectorOf(labels), last: '90d' })}>All incidents of this alert</a>
       </p>

@@ -102,7 +102,7 @@ type ControlsProps = Readonly<{
 function Controls({ parameters, filter, change, receivers, now }: ControlsProps) {
   const { startMs, endMs, followsClock, receiver, states } = filter
   const night = lastNight(now)
-  const hasReceivers = hasAlertmanager(useFlags())
+  const hasReceivers = hasAlertmanager(useFlags()) || receivers.length > 0
   const setTime = (name: 'from' | 'to') => (text: string) => {
     const ms = text.trim() === '' ? '' : readTime(text)
     const from = new Date(startMs).toISOString()

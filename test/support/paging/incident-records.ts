@@ -32,7 +32,10 @@ export function incidentRecord(
 
 /** Writes the record of a server that has not started yet. */
 export function writeRecord(dataDirectory: string, beganMs: number, records: readonly IncidentRecord[]): void {
-  const frames = [encodeFrame({ kind: 'bounds', beganMs, floors: [] }), ...records.map((record) => encodeFrame({ kind: 'incident', record }))]
+  const frames = [
+    encodeFrame({ kind: 'bounds', beganMs, floors: [] }),
+    ...records.map((record) => encodeFrame({ kind: 'incident', record })),
+  ]
   mkdirSync(`${dataDirectory}/incidents`, { recursive: true })
   writeFileSync(`${dataDirectory}/incidents/records`, Buffer.concat(frames))
 }
