@@ -35,8 +35,7 @@ export function eventText(event: IncidentEvent, hasFired: boolean, format: Forma
       return hasFired || event.reason !== 'resolved' ? endTexts[event.reason] : 'Ended without firing'
     case 'notified': {
       const verb = event.outcome === 'sent' ? 'Notified' : 'Failed to notify'
-      // Most receivers have only one integration of a kind
-      return `${verb} ${event.receiver} (${event.integration.replace(/\[0\]$/, '')}) that it is ${event.status}${part(': ', event.detail)}`
+      return `${verb} ${event.receiver} (${event.integration}) that it is ${event.status}${part(': ', event.detail)}`
     }
     case 'silenced':
       return `Silenced${part(' by ', event.createdBy)} until ${format.time(event.untilMs)}${part(': ', event.comment)}`

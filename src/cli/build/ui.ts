@@ -4,14 +4,11 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { rolldown } from 'rolldown'
+import { rolldown, type Plugin } from 'rolldown'
 import { viteDynamicImportVarsPlugin, viteImportGlobPlugin } from 'rolldown/experimental'
 
 /** Files that browsers request with these names. */
 const icons = ['favicon.svg', 'favicon.ico', 'manifest.json']
-
-/** They become one file. The names of classes in all but the first have a prefix. */
-const styleSheets = ['style.css', 'incidents/incidents.css']
 
 /** Removes comments and layout from a formatted style sheet. Its strings must contain no punctuation. */
 const shortened = (css: string): string =>
@@ -22,6 +19,19 @@ const shortened = (css: string): string =>
     .replace(/([:,]) /g, '$1')
     .replaceAll(';}', '}')
 
+/** A style sheet that a module imports is loaded with that module, so it adds nothing to the first load of other pages. */
+const importedStyles: Plugin = {
+  name: 'imported-styles',
+  load(id) {
+    if (!id.endsWith('.css')) return null
+    const text = JSON.stringify(shortened(readFileSync(id, 'utf8')))
+    return {
+      code: `const sheet = new CSSStyleSheet(); sheet.replaceSync(${text}); document.adoptedStyleSheets.push(sheet)`,
+      moduleType: 'js',
+    }
+  },
+}
+
 export async function buildUi(sources: string, target: string): Promise<void> {
   const assets = join(target, 'assets')
   mkdirSync(assets, { recursive: true })
@@ -29,7 +39,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
     input: join(sources, 'ui/main.tsx'),
     platform: 'browser',
     // pages are loaded by their names
-    plugins: [viteDynamicImportVarsPlugin(), viteImportGlobPlugin()],
+    plugins: [viteDynamicImportVarsPlugin(), viteImportGlobPlugin(), importedStyles],
     logLevel: 'warn',
   })
   const { output } = await built.write({
@@ -46,7 +56,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   const plotStyle = createRequire(import.meta.url).resolve('uplot/dist/uPlot.min.css')
   // Graphs have their own titles and legends
   const plotRules = readFileSync(plotStyle, 'utf8').replace(/\.u-(title|legend|inline|series)[^}]*\}/g, '')
-  const style = shortened(plotRules + styleSheets.map((name) => readFileSync(join(sources, 'ui', name), 'utf8')).join(''))
+  const style = shortened(plotRules + readFileSync(join(sources, 'ui/style.css'), 'utf8'))
   const styleName = `style-${createHash('sha256').update(style).digest('hex').slice(0, 8)}.css`
   writeFileSync(join(assets, styleName), style)
   // Compresses as strongly as possible, which would take too long while a user waits

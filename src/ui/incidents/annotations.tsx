@@ -3,6 +3,7 @@ import { Fragment } from 'preact'
 import { Long, WebLink } from '../parts/elements.tsx'
 import { shortened, type LabelSet } from '../text.ts'
 import { splitAtLinks } from './links-in-text.ts'
+import './incidents.css'
 
 const sentences = ['summary', 'description']
 

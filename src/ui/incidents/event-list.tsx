@@ -2,8 +2,10 @@
 import { eventText, type TimelineRow } from '../../../protocols/http/incident-text.ts'
 import type { Incident, IncidentEvent } from '../../../protocols/http/incidents.ts'
 import { useState } from 'preact/hooks'
+import { integrationText } from '../parts/decisions.tsx'
 import { Button, Long, State } from '../parts/elements.tsx'
 import { exactClock, formatWith } from './incident-text.ts'
+import './incidents.css'
 
 export type ShownEvent = TimelineRow & Readonly<{ level: 'good' | 'bad' | 'waiting' | 'off'; link?: string; isChange?: boolean }>
 
@@ -18,7 +20,7 @@ export function recordedEvents({ timeline, firedMs }: Incident, linksSilences: b
   return timeline.map((event) => ({
     atMs: event.atMs,
     text: eventText(
-      event,
+      event.kind === 'notified' ? { ...event, integration: integrationText(event.integration) } : event,
       firedMs !== null,
       formatWith((ms) => exactClock(ms, event.atMs)),
     ),

@@ -3,6 +3,7 @@ import type { ListedIncident } from '../../../protocols/http/incidents.ts'
 import { Labels, State } from '../parts/elements.tsx'
 import { shortened } from '../text.ts'
 import { exactClock, incidentLink, lengthOf, stateOf } from './incident-text.ts'
+import './incidents.css'
 
 /** @param without labels that the page has already shown. */
 type Props = Readonly<{ incidents: readonly ListedIncident[]; now: number; without?: readonly string[] }>

@@ -2,6 +2,7 @@
 import { useLater } from '../navigation/later.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
 import type { GraphProps } from './incident-graph.tsx'
+import './incidents.css'
 
 export function LaterGraph(props: GraphProps) {
   const Graph = useLater(true, async () => (await import('./incident-graph.tsx')).IncidentGraph)

@@ -66,7 +66,7 @@ async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
   const warnings: string[] = []
   const request = async <T>(path: string, parameters: Parameters): Promise<T> => {
     const response = await callApi<T>(path, parameters, signal)
-    warnings.push(...response.warnings)
+    for (const text of response.warnings) warnings.push(text)
     return response.data
   }
   const query = async (text: string) => (await request<SeriesData>('api/v1/query', { query: text, time: inSeconds(range).end })).result

@@ -7,6 +7,7 @@ import { Button } from '../parts/elements.tsx'
 import { useApi } from '../server/load.ts'
 import { countText, durationText } from '../text.ts'
 import { zoneName } from './incident-text.ts'
+import './incidents.css'
 
 const short = `Under ${durationText(shortIncidentMs)}`
 /** Without a receiver that was notified, as with separate Alertmanagers, all incidents are counted. */

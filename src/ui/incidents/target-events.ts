@@ -1,5 +1,6 @@
 // Finds restarts, deployments, new configurations and failed scrapes in the raw samples of targets, so their times are exact.
 import type { Point } from '../graphs/columns.ts'
+import { largest } from '../graphs/extremes.ts'
 import type { LabelSet } from '../text.ts'
 import type { Range } from './incident-text.ts'
 
@@ -126,7 +127,7 @@ function versionChanges(target: Target, all: readonly Target[]): Readonly<{ afte
 /** A new pod has a new address. It replaces a target of its job that was there earlier, and is gone now. */
 function replacedVersion({ labels, versions }: Target, metric: string, all: readonly Target[]): Version | undefined {
   const own = versions.get(metric)!
-  const lastScrapeMs = ({ series }: Target): number => 1000 * Math.max(...series.map(({ values }) => values?.at(-1)?.[0] ?? 0))
+  const lastScrapeMs = ({ series }: Target): number => 1000 * largest(series.map(({ values }) => values?.at(-1)?.[0] ?? 0))
   const replaced = all.find((other) => {
     const firstMs = other.versions.get(metric)?.[0]?.atMs ?? Infinity
     const isSameJob = ['job', 'namespace', 'cluster'].every((name) => other.labels[name] === labels[name])

@@ -9,6 +9,7 @@ import { timeText } from '../text.ts'
 import { EventList, recordedEvents, type ShownEvent } from './event-list.tsx'
 import { exactClock, formatWith, incidentLink, zoneName } from './incident-text.ts'
 import { rangesAround, useNearby } from './nearby-events.ts'
+import './incidents.css'
 
 export function Timeline({ incident, now }: { incident: Incident; now: number }) {
   const { id, labels, startMs, endMs, source } = incident

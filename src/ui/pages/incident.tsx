@@ -22,6 +22,7 @@ import { useApi } from '../server/load.ts'
 import { timeText, webLink, type LabelSet } from '../text.ts'
 import { AlertActions } from './parts/alert-actions.tsx'
 import { ScrapeError } from './parts/alert-where.tsx'
+import '../incidents/incidents.css'
 
 /** The notification of a resolution follows it by up to a `group_interval`. */
 const settledAfterMs = 60 * 60_000

@@ -13,6 +13,7 @@ import { useNow } from '../server/clock.ts'
 import { hasAlertmanager, useFlags } from '../server/flags.ts'
 import { isReliable, useApiState, type LoadedApi } from '../server/load.ts'
 import { countText, readTime, timeText } from '../text.ts'
+import '../incidents/incidents.css'
 
 const refreshMs = 30_000
 const dayMs = 86_400_000

@@ -37,7 +37,7 @@ const words: Readonly<Record<string, string>> = {
 export const wordOf = (decision: string): string => words[decision] ?? decision
 
 /** Removes the index if it is 0, because most receivers have only one integration of a kind. */
-const integrationText = (receiver: string): string => receiver.replace(/\[0\]$/, '')
+export const integrationText = (receiver: string): string => receiver.replace(/\[0\]$/, '')
 
 /** A list of decisions, newest first. @param names whether each line names its alerts. */
 export function DecisionList({ decisions, known, names }: { decisions: readonly DecisionResponse[]; known: Known; names: boolean }) {
