@@ -25,7 +25,7 @@ export function OfAlert({ expr }: { expr: string }) {
     <div class="notice">
       <p>
         The alert <b class="name">{names.join(', ')}</b> has this expression.{' '}
-        {list.total === 0 && `It did not fire in the last ${days} days.`}
+        {list.total === 0 && `It has no incidents in the last ${days} days.`}
         {list.total > shownMax && <a href={listLink({ search, last: `${days}d` })}>All {countText(list.total)} incidents</a>}
       </p>
       <IncidentRows incidents={firingFirst.slice(0, shownMax)} now={now} />
