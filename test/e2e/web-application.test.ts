@@ -182,7 +182,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await inspect('pushgateway')
     await checkPages(alertmanager, [
       ['notifications', 'Why was somebody notified'],
-      ['notifications?view=history', 'knows already'],
+      ['notifications?view=history', 'already notified'],
       ['notifications?view=route&labels=a%3Db', 'every alert'],
       ['silences', 'No silences'],
       ['silences?new=1', 'Alerts with these labels'],

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks'
 import { nightHours, shortIncidentMs, type IncidentSummary } from '../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
-import { draftParameters } from '../pages/parts/draft-rule.ts'
+import { draftOfRule } from '../pages/parts/draft-rule.ts'
 import { Button } from '../parts/elements.tsx'
 import { useApi } from '../server/load.ts'
 import { countText, durationText } from '../text.ts'
@@ -90,17 +90,7 @@ function backtestOf(name: string, groups: RulesData['groups'], time: Props['time
   )
   if (found.length !== 1) return found.length === 0 ? null : `rules?${new URLSearchParams({ search: name }).toString()}`
   const { group, rule } = found[0]!
-  const typed = (seconds: number): string => (seconds === 0 ? '' : seconds % 60 === 0 ? `${seconds / 60}m` : `${Math.ceil(seconds)}s`)
-  const draft = draftParameters({
-    name,
-    expr: rule.query,
-    for: typed(rule.duration),
-    keepFiringFor: typed(rule.keepFiringFor ?? 0),
-    labels: Object.entries(rule.labels),
-    annotations: Object.entries(rule.annotations),
-    group: group.name,
-    interval: typed(group.interval),
-  })
+  const draft = draftOfRule(group, rule)
   const tenant = group.saved?.tenant ?? ''
   return `draft?${new URLSearchParams([...draft, ...Object.entries({ ...time, ...(tenant !== '' && { tenant }) })]).toString()}`
 }

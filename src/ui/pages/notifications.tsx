@@ -198,7 +198,7 @@ function Group({ group, alerts: some, flush, lost, known, reload, isOpenFirst, o
         <span>
           {some.length} {some.length === 1 ? 'alert' : 'alerts'} → <b class="name">{group.receiver.name}</b>
         </span>
-        {flush !== undefined && <span class="push quiet">next look {untilText(flush.nextLookAt)}</span>}
+        {flush !== undefined && <span class="push quiet">next check {untilText(flush.nextLookAt)}</span>}
       </summary>
       {unreached !== undefined && unreached.receiver?.startsWith(`${group.receiver.name}/`) === true && (
         <p class="line">
@@ -208,7 +208,7 @@ function Group({ group, alerts: some, flush, lost, known, reload, isOpenFirst, o
       {isOpen && <AlertsOfGroup group={group} alerts={some} known={known} reload={reload} />}
       {isOpen && flush !== undefined && onFlushed !== null && (
         <OrderButton
-          name="Look now"
+          name="Check now"
           path={alertmanagerPath('api/promhive/groups/flush')}
           parameters={{ group: flush.group }}
           done={onFlushed}

@@ -8,7 +8,7 @@ import { OrderButton, PauseButton } from '../parts/order-button.tsx'
 import { shownMax } from '../browser/settings.ts'
 import { agoText, durationText, seriesText } from '../text.ts'
 import { EmptySelectors, hasVanished } from './rules/empty-selectors.tsx'
-import { draftParameters } from './parts/draft-rule.ts'
+import { draftOfRule } from './parts/draft-rule.ts'
 import { groupLink, savesRules } from './rules/requests.ts'
 import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
 import { SwitchedOff } from '../parts/switched-off.tsx'
@@ -105,13 +105,10 @@ export default function RulesPage() {
   )
 }
 
-/** Opens a rule as a draft, with the evaluation times of its group. */
-function backtestLink({ name: group, interval, saved, rules }: Group, rule: AlertingRuleData): string {
-  const durationOf = (seconds: number): string =>
-    seconds === 0 ? '' : seconds % 60 === 0 ? `${seconds / 60}m` : seconds % 1 === 0 ? `${seconds}s` : `${Math.round(seconds * 1000)}ms`
-  const durations = { for: durationOf(rule.duration), keepFiringFor: durationOf(rule.keepFiringFor ?? 0), interval: durationOf(interval) }
-  const texts = { labels: Object.entries(rule.labels), annotations: Object.entries(rule.annotations) }
-  const parameters = draftParameters({ name: rule.name, expr: rule.query, group, ...durations, ...texts })
+/** A saved rule also gets its address, so that the draft can replace it. */
+function backtestLink(group: Group, rule: AlertingRuleData): string {
+  const { saved, rules } = group
+  const parameters = draftOfRule(group, rule)
   if (saved !== undefined)
     for (const [key, value] of Object.entries({ ...saved, index: rules.indexOf(rule) })) parameters.set(key, String(value))
   return `draft?${parameters.toString()}`

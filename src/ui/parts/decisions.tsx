@@ -30,8 +30,8 @@ const words: Readonly<Record<string, string>> = {
   silenced: 'silenced',
   inhibited: 'inhibited',
   muted: 'muted',
-  deduplicated: 'knows already',
-  waiting: 'waits',
+  deduplicated: 'already notified',
+  waiting: 'waiting',
   joined: 'new alert',
 }
 export const wordOf = (decision: string): string => words[decision] ?? decision

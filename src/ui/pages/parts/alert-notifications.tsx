@@ -71,7 +71,7 @@ export function AlertNotifications({ labels, isFiring, incidentId }: Props) {
             ) : (
               <State of="off">{quiet}</State>
             )}
-            {next.length > 0 && <span class="quiet"> Next look {nextText(smallest(next))}.</span>}
+            {next.length > 0 && <span class="quiet"> Next check {nextText(smallest(next))}.</span>}
           </span>
           <AcknowledgeButton alert={own} isAcknowledged={isAcknowledged(own)} changed={reload} />
         </div>

@@ -1,4 +1,5 @@
 // An alerting rule that is being drafted: as the parameters of /draft, and as the files that users copy.
+import type { AlertingRuleData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 
 export type Pairs = readonly (readonly [name: string, value: string])[]
 
@@ -110,4 +111,13 @@ export function prometheusRule(rule: DraftRule): string {
     .match(/[a-z\d]+/g) ?? ['alert']
   const head = ['apiVersion: monitoring.coreos.com/v1', 'kind: PrometheusRule', 'metadata:', `  name: ${scalar(words.join('-'))}`, 'spec:']
   return `${[...head, ...indented(groupLines(rule))].join('\n')}\n`
+}
+
+/** The parameters that open a rule as a draft, with the evaluation times of its group. */
+export function draftOfRule({ name: group, interval }: RulesData['groups'][number], rule: AlertingRuleData): URLSearchParams {
+  const durationOf = (seconds: number): string =>
+    seconds === 0 ? '' : seconds % 60 === 0 ? `${seconds / 60}m` : seconds % 1 === 0 ? `${seconds}s` : `${Math.round(seconds * 1000)}ms`
+  const durations = { for: durationOf(rule.duration), keepFiringFor: durationOf(rule.keepFiringFor ?? 0), interval: durationOf(interval) }
+  const texts = { labels: Object.entries(rule.labels), annotations: Object.entries(rule.annotations) }
+  return draftParameters({ name: rule.name, expr: rule.query, group, ...durations, ...texts })
 }

@@ -123,8 +123,7 @@ export function SilenceForm({
       <Problem text={problem} />
       {critical > 0 && (
         <p class="problem">
-          {found?.length === 1 ? 'It is critical' : critical === 1 ? 'One of them is critical' : `${critical} of them are critical`}: nobody
-          would be woken.
+          This silence stops the notifications of {critical === 1 ? 'a critical alert' : `${critical} critical alerts`}.
         </p>
       )}
       <div class="bar">
