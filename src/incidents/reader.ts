@@ -116,6 +116,10 @@ export class IncidentReader {
     return entries.find((entry) => entry.startMs <= status.end!.atMs && (entry.endMs ?? Infinity) > startMs)
   }
 
+  get recordedSinceMs(): number {
+    return this.#deps.store.beganMs
+  }
+
   #source(): SampleSource {
     const { store, samples } = this.#deps
     return { ...samples, oldestMs: this.#nowMs - store.options.retentionMs, newestMs: store.beganMs }

@@ -125,3 +125,20 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   expect(sampled.map(({ source }) => source)).toEqual(['samples', 'samples'])
   expect((await request(`/${sampled[0].id}`, 'bank')).status).toBe(404)
 })
+
+it('warns of alerts that only the bucket has', { timeout: 120_000 }, async () => {
+  const daysAgo = (days) => Math.round(Date.now() / 1_000) - days * 86_400
+  const files = { 'bucket/.keep': '', 'old.txt': `ALERTS{alertname="Old",alertstate="firing"} 1 ${daysAgo(20)}\n# EOF\n` }
+  const home = new ServerHome({ config: 'global: {external_labels: {site: a}}', files })
+  const bucket = `--objstore.config={type: FILESYSTEM, config: {directory: ${home.path}/bucket}}`
+  await runTool('tool', 'tsdb', 'create-blocks-from', 'openmetrics', `${home.path}/old.txt`, `${home.path}/blocks`)
+  await runTool('tool', 'bucket', 'upload', bucket, '--label=site=a', `${home.path}/blocks`)
+  const server = await home.start(bucket)
+  onTestFinished(() => server.stop('SIGKILL').then(() => home.remove()))
+  const warningsOf = async (days, name) => {
+    const parameters = new URLSearchParams({ start: String(daysAgo(days)), 'match[]': `{alertname="${name}"}` })
+    return (await (await fetch(`${server.url}/api/promhive/incidents?${parameters}`)).json()).warnings ?? []
+  }
+  await expect.poll(() => warningsOf(30, 'Old'), { timeout: waitMs }).toEqual([expect.stringContaining('only the bucket')])
+  expect([await warningsOf(10, 'Old'), await warningsOf(30, 'Other')]).toEqual([[], []])
+})

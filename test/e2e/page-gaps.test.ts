@@ -40,10 +40,7 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
     const server = await home.start(...flags, `--web.dashboards=${home.path}/dashboards`)
     onTestFinished(() => server.stop('SIGKILL').then(() => home.remove()))
 
-    await expectPage(
-      `${server.url}/alert?alertname=A`,
-      /Warning: partial response[^]*The last 30 days\s+Incidents before .* only in the bucket/,
-    )
+    await expectPage(`${server.url}/alert?alertname=A`, /The last 30 days\s+Warning: partial response/)
     expect(await text()).not.toContain('It did not fire')
     await expectPage(
       `${server.url}/dashboard?uid=promhive-machine&from=now-7d`,

@@ -4,25 +4,40 @@ import type { SeriesBackend } from '../../api/prometheus/series-routes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { SampleSource } from '../../incidents/from-samples.ts'
 import { incidentMarkdown } from '../../incidents/markdown.ts'
-import type { IncidentReader } from '../../incidents/reader.ts'
+import type { IncidentFilter, IncidentReader } from '../../incidents/reader.ts'
+import { equals } from '../../model/matcher.ts'
+import { metricNameLabel } from '../../model/labels.ts'
+import type { Queryable } from '../../query/queryable.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { Incidents } from './incidents.ts'
 
-export type IncidentDependencies = Readonly<{ settings: Settings; loaded: () => Loaded; incidents: Incidents }>
+export type IncidentDependencies = Readonly<{
+  settings: Settings
+  loaded: () => Loaded
+  incidents: Incidents
+  queries: () => Readonly<{ queryable: Pick<Queryable, 'statistics'> }>
+}>
+type Series = Pick<SeriesBackend, 'reserving' | 'samples' | 'labelValues'>
 
 /** Limits the samples that one request reads: those of 100 alerts that are active for 35 days, at an interval of 15 s. */
 const samplesMax = 20_000_000
 
-export function incidentsBackend(deps: IncidentDependencies, series: Pick<SeriesBackend, 'reserving' | 'samples'>): IncidentsBackend {
-  const read = async <T>(request: IncidentRequest, work: (reader: IncidentReader) => Promise<T>): Promise<WithWarnings<T>> => {
+export function incidentsBackend(deps: IncidentDependencies, series: Series): IncidentsBackend {
+  const read = async <T>(
+    request: IncidentRequest,
+    work: (reader: IncidentReader) => Promise<T>,
+    filter?: IncidentFilter,
+  ): Promise<WithWarnings<T>> => {
     const samples = { select: sampleReader(series, request), gapMs: gapMsOf(deps) }
     const reader = await deps.incidents.reader({ scope: request.scope, samples })
-    return { data: await work(reader), warnings: reader.warnings }
+    const data = await work(reader)
+    const ofBucket = filter === undefined ? [] : await bucketWarnings(deps, series, request, filter, reader.recordedSinceMs)
+    return { data, warnings: [...reader.warnings, ...ofBucket] }
   }
   return {
-    list: (request, filter, { limit, after }) => read(request, (reader) => reader.list(filter, limit, after)),
-    summary: (request, filter, zone) => read(request, (reader) => reader.summary(filter, zone)),
+    list: (request, filter, { limit, after }) => read(request, (reader) => reader.list(filter, limit, after), filter),
+    summary: (request, filter, zone) => read(request, (reader) => reader.summary(filter, zone), filter),
     get: (request, id) => read(request, (reader) => reader.get(id)),
     markdown: (request, id, zone) =>
       read(request, async (reader) => {
@@ -32,10 +47,35 @@ export function incidentsBackend(deps: IncidentDependencies, series: Pick<Series
   }
 }
 
-function sampleReader(
-  series: Pick<SeriesBackend, 'reserving' | 'samples'>,
+/** Only local samples are read, because queries of the bucket hide staleness markers. Warns if the bucket has earlier alerts. */
+async function bucketWarnings(
+  { settings: { flags }, queries }: IncidentDependencies,
+  series: Series,
   { scope, cancellation }: IncidentRequest,
-): SampleSource['select'] {
+  filter: IncidentFilter,
+  recordedSinceMs: number,
+): Promise<readonly string[]> {
+  const hasBucket = flags['objstore.config'] !== '' || flags['objstore.config-file'] !== ''
+  if (!hasBucket || filter.receiver !== '' || filter.startMs >= recordedSinceMs) return []
+  try {
+    const endMs = Math.min(filter.endMs, recordedSinceMs, (await queries().queryable.statistics()).oldestMs - 1)
+    if (filter.startMs > endMs) return []
+    const matchers = (filter.selectors.length === 0 ? [[]] : filter.selectors).map((ofUser) => [
+      equals(metricNameLabel, 'ALERTS'),
+      ...ofUser,
+    ])
+    const query = { matchers, startMs: filter.startMs, endMs, limit: 1, ...(scope !== null && { scope: scope.matchers }) }
+    const { values, warnings } = await series.labelValues(metricNameLabel, query, cancellation)
+    return values.length === 0
+      ? warnings
+      : ['incidents from before the record are missing if only the bucket has their samples: query ALERTS']
+  } catch (thrown) {
+    if (!(thrown instanceof PromhiveError)) throw thrown
+    return [`incidents from before the record may be missing: ${thrown.message}`]
+  }
+}
+
+function sampleReader(series: Series, { scope, cancellation }: IncidentRequest): SampleSource['select'] {
   const advice = 'shorten the range, or add matchers'
   let left = samplesMax
   return async (matchers, startMs, endMs) => {

@@ -1,7 +1,6 @@
 // /incidents: what happened in a range of time, and which rules paged most. The URL contains the filter and the page of the list.
 import { useState } from 'preact/hooks'
 import type { IncidentList, IncidentSummary } from '../../../protocols/http/incidents.ts'
-import { useBucketNote } from '../incidents/bucket-note.ts'
 import { IncidentRows } from '../incidents/incident-rows.tsx'
 import { incidentsApi, zoneName } from '../incidents/incident-text.ts'
 import { lastDefault, listFilter, type ListFilter } from '../incidents/list-filter.ts'
@@ -44,7 +43,6 @@ export default function IncidentsPage() {
   const summary = useIncidents<IncidentSummary>('/summary', filter, { timezone: zoneName() })
   const counts = summary.answer?.data
   const { incidents = [], total = 0, next = null, recordedSinceMs = 0 } = list.answer?.data ?? {}
-  const bucketNote = useBucketNote(recordedSinceMs, filter.startMs)
   const lengthMs = (filter.endMs ?? now) - filter.startMs
   const backtest = {
     last: lengthMs <= dayMs ? '1d' : lengthMs <= 7 * dayMs ? '7d' : '30d',
@@ -72,9 +70,7 @@ export default function IncidentsPage() {
               {next !== null && <Button onClick={() => (change({ after: next }), scrollTo(0, 0))}>Older</Button>}
             </p>
             {recordedSinceMs > filter.startMs && (
-              <p class="quiet">
-                The record began at {timeText(recordedSinceMs)}. Earlier incidents have only labels and times. {bucketNote}
-              </p>
+              <p class="quiet">The record began at {timeText(recordedSinceMs)}. Earlier incidents have only labels and times.</p>
             )}
           </LoadBoundary>
         </section>

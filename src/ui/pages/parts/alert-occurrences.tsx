@@ -1,7 +1,6 @@
 // The incidents of an alert in the last thirty days.
 import type { IncidentList } from '../../../../protocols/http/incidents.ts'
 import { selectorOf } from '../../alerts/alerts-of-alertmanager.ts'
-import { useBucketNote } from '../../incidents/bucket-note.ts'
 import { IncidentRows } from '../../incidents/incident-rows.tsx'
 import { listLink } from '../../incidents/incident-text.ts'
 import { isReliable, type LoadedApi } from '../../server/load.ts'
@@ -11,11 +10,10 @@ export const occurrenceDays = 30
 const shownMax = 10
 
 export function Occurrences({ list, labels, now }: { list: LoadedApi<IncidentList>; labels: LabelSet; now: number }) {
-  const { incidents = [], total = 0, recordedSinceMs = 0 } = list.answer?.data ?? {}
+  const { incidents = [], total = 0 } = list.answer?.data ?? {}
   const fired = incidents.filter(({ firedMs }) => firedMs !== null)
   const count = total - (incidents.length - fired.length)
-  const bucketNote = useBucketNote(recordedSinceMs, now - occurrenceDays * 86_400_000)
-  if (count === 0) return isReliable(list) ? <p class="quiet">{bucketNote || 'It did not fire.'}</p> : null
+  if (count === 0) return isReliable(list) ? <p class="quiet">It did not fire.</p> : null
   return (
     <>
       <p>
@@ -23,7 +21,6 @@ export function Occurrences({ list, labels, now }: { list: LoadedApi<IncidentLis
         {count > shownMax && <a href={listLink({ search: selectorOf(labels), last: `${occurrenceDays}d` })}>All of them</a>}
       </p>
       <IncidentRows incidents={fired.slice(0, shownMax)} now={now} without={Object.keys(labels)} />
-      {bucketNote !== '' && <p class="quiet">{bucketNote}</p>}
     </>
   )
 }
