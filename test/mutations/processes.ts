@@ -32,7 +32,7 @@ async function runVitest(program: Program, files: readonly string[], plan: Job['
       detached: true,
     },
   )
-  const kill = () => child.exitCode === null && child.signalCode === null && process.kill(-child.pid, 'SIGKILL')
+  const kill = () => child.exitCode === null && child.signalCode === null && process.kill(-Number(child.pid), 'SIGKILL')
   running.add(kill)
   const entries = () => readFileSync(journal, 'utf8').split('\n').slice(0, -1)
   const watchdog = setInterval(() => {
