@@ -45,9 +45,15 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   const alertmanager = `127.0.0.1:${await freePort()}`
   const login = `--http.config.file=${home.path}/client.yml`
   let server: Server
-  const start = async (at: ServerHome) => {
+  const start = async (at: ServerHome, ...flags: string[]) => {
     const ofAlertmanager = [`--alertmanager.config.file=${at.path}/alertmanager.yml`, `--alertmanager.web.listen-address=${alertmanager}`]
-    server = await at.start(...ofAlertmanager, `--web.access.file=${at.path}/access.yml`, '--web.enable-admin-api', '--storage.workers=1')
+    server = await at.start(
+      ...ofAlertmanager,
+      `--web.access.file=${at.path}/access.yml`,
+      '--web.enable-admin-api',
+      '--storage.workers=1',
+      ...flags,
+    )
   }
   onTestFinished(async () => {
     await Promise.all([server?.stop('SIGKILL'), exporter.stop(), pager.stop()])
@@ -113,7 +119,9 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   expect(await amtool('show', ofBank.id)).toContain('Silenced by bank')
 
   await server.stop()
-  await start(restored)
+  await start(restored, '--incidents.max-size=2MB', '--incidents.retention=1d')
+  const metrics = await (await fetch(`${server.url}/metrics`, { headers: bearer('admin') })).text()
+  expect(metrics).toContain('promhive_incidents_size_limit_bytes 2.097152e+06')
   expect(await record()).toEqual(before)
 
   await server.stop()

@@ -57,6 +57,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'storage.tsdb.samples-per-chunk', 'storage.tsdb.block-reload-interval', 'storage.shards', 'storage.workers', 'storage.whole-blocks.path', 'storage.limits.file',
   'storage.remote.flush-deadline', 'storage.remote.read-sample-limit', 'storage.remote.read-concurrent-limit', 'storage.remote.read-max-bytes-in-frame', 'storage.tsdb.delay-compact-file.path', 'scrape.adjust-timestamps', 'scrape.timestamp-tolerance',
   'web.search.max-limit', 'web.metadata.default-time-range', 'rules.alert.for-outage-tolerance', 'rules.alert.for-grace-period', 'rules.alert.resend-delay',
+  'incidents.retention', 'incidents.max-size',
   'rules.max-concurrent-evals', 'alertmanager.notification-queue-capacity', 'alertmanager.notification-batch-size',
   'alertmanager.drain-notification-queue-on-shutdown', 'query.lookback-delta', 'query.timeout', 'query.max-concurrency',
   'pushgateway.web.listen-address', 'pushgateway.web.config.file', 'pushgateway.web.cors.origin', 'pushgateway.persistence.file', 'pushgateway.web.enable-admin-api', 'pushgateway.push.enable-utf8-names',
