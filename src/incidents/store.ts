@@ -35,6 +35,8 @@ export type IncidentStoreOptions = Readonly<{
 const incompleteTenantsMax = 1_000
 const retryMs = 5_000
 const unwrittenBytesMax = 8 << 20
+/** An active incident gets this many events even if its rule has no room. */
+const eventsMin = 3
 /** Eviction visits all incidents, so it frees this part of the limit at once. */
 const evictedShare = 0.05
 /** The file is rewritten when outdated frames take half as much space as the others, and at least this much. */
@@ -142,7 +144,8 @@ export class IncidentStore {
     const incident = { traits: traitsOf(record), firedMs: record.firedMs, endMs: record.status.end?.atMs ?? null }
     if (!before && (this.hasExpired(incident) || isBelowFloor(incident, this.floors))) return undefined
     const isBacklogFull = this.problem !== null && this.#unwrittenBytes > unwrittenBytesMax
-    if (isBacklogFull || frame.length > frameBytesMax || (!before && origin === 'own' && !this.#hasRoomFor(incident))) {
+    const needsRoom = origin === 'own' && (!before || record.events.length > Math.max(eventsMin, before.events.length))
+    if (isBacklogFull || frame.length > frameBytesMax || (needsRoom && !this.#hasRoomFor(incident))) {
       this.noteDropped(1, record.tenant)
       return before ? known : undefined
     }

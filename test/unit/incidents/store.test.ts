@@ -203,3 +203,17 @@ it('a new node gets everything, equal nodes exchange only digests, and a node of
   await run(120)
   expect([traffic.bytes > 0, traffic.bytes < 20_000, traffic.toOlder]).toEqual([true, true, 0])
 })
+
+it('the repeated notifications of a storm push out no other rule', async () => {
+  const store = await open(simulatedClock(100_000), newDisk(), { sizeMax: 100_000 })
+  for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare' }, i, i + 1), 'own')
+  store.put(incidentRecord({ alertname: 'Rare' }, 50, null), 'own')
+  for (let atMs = 100; atMs < 130; atMs++) {
+    const events = [pageEvent(atMs)]
+    for (let i = 0; i < 100; i++) store.put(incidentRecord({ alertname: 'Storm', id: String(i) }, 100, null, { events }), 'own')
+    store.put(incidentRecord({ alertname: 'Rare' }, 50, null, { events }), 'own')
+  }
+  const records = [...contentOf(store).values()].filter(({ status }) => status.end === null)
+  expect([countOf(store, 'Rare'), store.index.size <= 100_000]).toEqual([31, true])
+  expect(new Set(records.map(({ labels, events }) => `${labels[1]} ${events.length}`))).toEqual(new Set(['Rare 30', 'Storm 3']))
+})
