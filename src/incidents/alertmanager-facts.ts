@@ -166,6 +166,8 @@ export class AlertmanagerFacts {
     for (let i = entries.length - 1; i >= 0; i--) {
       const entry = entries[i]!
       if (entry.traits.source !== source || entry.traits.endReason === 'duplicate' || entry.startMs > alert.endsAt.ms) continue
+      // An end in the future is from a clock that was ahead, and would overlap all incidents until then
+      if (entry.endMs !== null && entry.endMs > store.options.clock.nowMs() + skewMsMax) continue
       const hasSameEnd = found === undefined && entry.endMs === alert.endsAt.ms
       if (!hasSameEnd && (entry.endMs ?? Infinity) <= Math.max(firedMsOf(alert), found?.startMs ?? -Infinity)) break
       if (found !== undefined && !isCurrent()) break

@@ -18,7 +18,7 @@ import type { Logger } from '../base/logger.ts'
 import { takeSlices } from '../base/slices.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
-import { floorsToFree, isBelowFloor, type Evictable } from './eviction.ts'
+import { floorsToFree, isBelowFloor, type Evictable, type Floors } from './eviction.ts'
 import { IncidentFile } from './incident-file.ts'
 import { IncidentIndex, traitsOf, type IndexEntry } from './incident-index.ts'
 import { hashOfTexts, mergeIncidents } from './incident.ts'
@@ -142,7 +142,7 @@ export class IncidentStore {
     const frame = encodeFrame({ kind: 'incident', record })
     if (before && checksumOf(frame) === known.checksum) return known
     const incident = { traits: traitsOf(record), firedMs: record.firedMs, endMs: record.status.end?.atMs ?? null }
-    if (!before && (this.hasExpired(incident) || isBelowFloor(incident, this.floors))) return undefined
+    if (!before && (this.hasExpired(incident) || this.#isEvicted(incident))) return undefined
     const isBacklogFull = this.problem !== null && this.#unwrittenBytes > unwrittenBytesMax
     const needsRoom = origin === 'own' && (!before || record.events.length > Math.max(eventsMin, before.events.length))
     if (isBacklogFull || frame.length > frameBytesMax || (needsRoom && !this.#hasRoomFor(incident))) {
@@ -152,7 +152,7 @@ export class IncidentStore {
     const entry = this.index.set(record, frame, hash)
     this.#setUnwritten(entry, frame)
     if (origin === 'own') this.onChange(frame)
-    if (isBelowFloor(entry, this.floors)) this.#remove((one) => one === entry, [entry])
+    if (this.#isEvicted(entry)) this.#remove((one) => one === entry, [entry])
     this.#changed()
     return entry
   }
@@ -197,15 +197,33 @@ export class IncidentStore {
   mergeBounds(bounds: IncidentBounds): void {
     if (!this.#raise(bounds)) return
     this.#areBoundsWritten = false
-    const before = this.index.count
-    this.#remove((entry) => isBelowFloor(entry, this.floors))
-    this.counts.evicted += before - this.index.count
+    this.#evict(this.floors)
     this.#write()
+  }
+
+  #evict(floors: Floors): void {
+    const before = this.index.count
+    this.#remove((entry) => isBelowFloor(entry, floors))
+    this.counts.evicted += before - this.index.count
+  }
+
+  #isEvicted(incident: Evictable): boolean {
+    if (!isBelowFloor(incident, this.floors)) return false
+    this.#forgetFutureFloors()
+    return isBelowFloor(incident, this.floors)
+  }
+
+  /** Such a floor is from a clock that was ahead, and would remove every incident of its group until then. */
+  #forgetFutureFloors(): void {
+    const nowMs = this.options.clock.nowMs()
+    for (const [group, endMs] of this.floors) if (endMs > nowMs) this.floors.delete(group)
   }
 
   /** Returns whether anything has changed. */
   #raise({ beganMs, floors }: IncidentBounds): boolean {
-    const higher = floors.filter(([group, endMs]) => endMs > (this.floors.get(group) ?? -Infinity))
+    this.#forgetFutureFloors()
+    const nowMs = this.options.clock.nowMs()
+    const higher = floors.filter(([group, endMs]) => endMs <= nowMs && endMs > (this.floors.get(group) ?? -Infinity))
     const hasChanged = higher.length > 0 || beganMs < this.beganMs
     for (const [group, endMs] of higher) this.floors.set(group, endMs)
     this.beganMs = Math.min(this.beganMs, beganMs)
@@ -216,7 +234,9 @@ export class IncidentStore {
     const { sizeMax } = this.options
     if (this.index.size > sizeMax && this.index.activeSize <= sizeMax * (1 - 2 * evictedShare)) {
       const floors = floorsToFree(this.index.entries(), this.index.size - sizeMax * (1 - evictedShare))
-      this.mergeBounds({ beganMs: this.beganMs, floors: [...floors] })
+      this.#evict(floors)
+      this.#raise({ beganMs: this.beganMs, floors: [...floors] })
+      this.#areBoundsWritten = false
       this.onChange(this.boundsFrame())
     }
     this.#write()

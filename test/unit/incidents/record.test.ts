@@ -251,3 +251,10 @@ it('filters, pages through equal starts, and counts nights in a time zone', asyn
     { name: 'Short', short: 3, pagedShort: 2 },
   ])
 })
+
+it('an end from a clock that was ahead does not take in the later outages of a posted alert', async () => {
+  const { spans, store, recorder } = await setUp()
+  store.put(incidentRecord({ alertname: 'Down', team: 'a' }, t0 - hourMs, t0 + 999 * dayMs), 'own')
+  recorder.received([posted(0, 500, 0)])
+  expect((await spans()).slice(1)).toEqual([[0, 0, null, null]])
+})

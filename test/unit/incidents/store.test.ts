@@ -217,3 +217,14 @@ it('the repeated notifications of a storm push out no other rule', async () => {
   expect([countOf(store, 'Rare'), store.index.size <= 100_000]).toEqual([31, true])
   expect(new Set(records.map(({ labels, events }) => `${labels[1]} ${events.length}`))).toEqual(new Set(['Rare 30', 'Storm 3']))
 })
+
+it('an eviction while the clock was ahead removes no later incidents, also after a restart', async () => {
+  const [clock, disk, sizeMax] = [simulatedClock(3_650 * dayMs), newDisk(), 100_000]
+  const store = await open(clock, disk, { sizeMax })
+  for (let i = 400; i > 0; i--) store.put(incidentRecord({ alertname: 'A' }, clock.nowMs() - i, clock.nowMs() - i), 'own')
+  expect(store.counts.evicted).toBeGreaterThan(0)
+  clock.jumpWall(-3_649 * dayMs)
+  store.put(incidentRecord({ alertname: 'A' }, 1, 2), 'own')
+  await store.close()
+  for (const { index } of [store, await open(clock, disk, { sizeMax })]) expect(index.entries().map(({ endMs }) => endMs)).toContain(2)
+})
