@@ -78,10 +78,10 @@ export type IncidentRecord = Readonly<{
 /** When the record began, and for each group of incidents the latest end that was evicted (src/incidents/eviction.ts). */
 export type IncidentBounds = Readonly<{ beganMs: number; floors: readonly (readonly [group: string, endMs: number])[] }>
 
-/** The sums of a node's checksums, by the first byte of the hash of the labels. */
-export type IncidentDigest = Readonly<{ node: number; sums: readonly number[] }>
-/** Requests the incidents of a bucket of the digest whose checksums are not listed. */
-export type IncidentPull = Readonly<{ bucket: number; known: readonly number[] }>
+/** The sums of a node's checksums, by the first byte of the hash of the labels, without the incidents that ended before `sinceMs`. */
+export type IncidentDigest = Readonly<{ node: number; sinceMs: number; sums: readonly number[] }>
+/** Requests the incidents of a bucket of the digest whose checksums are not listed, unless they ended before `sinceMs`. */
+export type IncidentPull = Readonly<{ bucket: number; sinceMs: number; known: readonly number[] }>
 
 export type IncidentMessage =
   | Readonly<{ kind: 'incident'; record: IncidentRecord }>

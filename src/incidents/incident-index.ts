@@ -47,8 +47,6 @@ const bucketOf = (hash: string): number => Number.parseInt(hash.slice(0, 2), 16)
 const noEntries: ReadonlySet<IndexEntry> = new Set()
 
 export class IncidentIndex {
-  /** The sum of the checksums in each bucket. */
-  readonly sums = new Int32Array(bucketCount)
   count = 0
   /** The sum of `sizeOf`, of all incidents and of the active ones. */
   size = 0
@@ -70,6 +68,16 @@ export class IncidentIndex {
 
   inBucket(bucket: number): IndexEntry[] {
     return [...(this.#buckets[bucket]?.values() ?? [])].flatMap(({ entries }) => entries)
+  }
+
+  /** The sum of the checksums in each bucket. Nodes delete expired incidents at different times, so these are left out. */
+  sums(sinceMs: number): number[] {
+    return this.#buckets.map((bucket) => {
+      let sum = 0
+      for (const { entries } of bucket.values())
+        for (const { endMs, checksum } of entries) if (endMs === null || endMs >= sinceMs) sum = (sum + checksum) | 0
+      return sum
+    })
   }
 
   /** Ordered by start. */
@@ -124,8 +132,7 @@ export class IncidentIndex {
   }
 
   #account(entry: IndexEntry, sign: 1 | -1): void {
-    const { series, traits, checksum, bytes, endMs } = entry
-    this.sums[bucketOf(series.hash)]! += sign * checksum
+    const { traits, bytes, endMs } = entry
     this.count += sign
     this.size += sign * sizeOf(entry)
     this.frameBytes += sign * bytes

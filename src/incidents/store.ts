@@ -176,8 +176,13 @@ export class IncidentStore {
     this.incompleteTenants.add(this.incompleteTenants.size < incompleteTenantsMax ? tenant : null)
   }
 
+  /** Incidents that ended before this time have expired. */
+  get keptSinceMs(): number {
+    return this.options.clock.nowMs() - this.options.retentionMs
+  }
+
   hasExpired({ endMs }: Pick<IndexEntry, 'endMs'>): boolean {
-    return endMs !== null && endMs < this.options.clock.nowMs() - this.options.retentionMs
+    return endMs !== null && endMs < this.keptSinceMs
   }
 
   removeExpired(): void {

@@ -64,7 +64,8 @@ export class IncidentExchange implements GossipedState {
   }
 
   encode(): Uint8Array {
-    const digest = encodeFrame({ kind: 'digest', node: this.#hive.membership.number, sums: [...this.#store.index.sums] })
+    const sinceMs = this.#store.keptSinceMs
+    const digest = encodeFrame({ kind: 'digest', node: this.#hive.membership.number, sinceMs, sums: this.#store.index.sums(sinceMs) })
     return Buffer.concat([this.#store.boundsFrame(), digest])
   }
 
@@ -105,10 +106,11 @@ export class IncidentExchange implements GossipedState {
 
   async #pullAll(): Promise<void> {
     await Promise.resolve()
-    for (const [node, { sums }] of this.#digests) {
+    for (const [node, { sinceMs, sums }] of this.#digests) {
       this.#digests.delete(node)
+      const own = this.#store.index.sums(sinceMs)
       try {
-        for (const [bucket, sum] of sums.entries()) if (sum !== this.#store.index.sums[bucket]) await this.#pull(node, bucket)
+        for (const [bucket, sum] of sums.entries()) if (sum !== own[bucket]) await this.#pull(node, bucket)
       } catch (thrown) {
         // The next digest repeats it
         this.#store.options.logger.debug({ node, err: messageOf(thrown) }, 'Cannot fetch the incidents of another node')
@@ -120,7 +122,7 @@ export class IncidentExchange implements GossipedState {
   async #pull(node: NodeId, bucket: number): Promise<void> {
     const known = this.#store.index.inBucket(bucket).map(({ checksum }) => checksum)
     for (let hasMore = true; hasMore && !this.#isClosed;) {
-      const parts = [{ key: pullKey, data: encodeFrame({ kind: 'pull', bucket, known }) }]
+      const parts = [{ key: pullKey, data: encodeFrame({ kind: 'pull', bucket, sinceMs: this.#store.keptSinceMs, known }) }]
       const request: GossipRequest = { kind: 'gossip', from: this.#hive.membership.number, name: this.key, parts, pull: 'none' }
       const response = (await this.#hive.request(node, request, pullTimeoutMs)) as GossipResponse
       const data = Buffer.concat(response.parts.map((part) => part.data))
@@ -135,12 +137,13 @@ export class IncidentExchange implements GossipedState {
   #withPulled({ parts }: GossipRequest, response: GossipResponse): GossipResponse {
     const part = parts.find(({ key }) => key === pullKey)
     if (part === undefined || !this.peer.isMember) return response
-    const { bucket, known } = decodeFrame(part.data) as IncidentPull
+    const { bucket, sinceMs, known } = decodeFrame(part.data) as IncidentPull
     const checksums = new Set(known)
     const frames: Uint8Array[] = []
     let bytes = 0
     for (const entry of this.#store.index.inBucket(bucket)) {
-      const frame = checksums.has(entry.checksum) || this.#store.hasExpired(entry) ? null : this.#store.frameOf(entry)
+      const hasExpired = this.#store.hasExpired(entry) || (entry.endMs ?? Infinity) < sinceMs
+      const frame = checksums.has(entry.checksum) || hasExpired ? null : this.#store.frameOf(entry)
       if (frame !== null) frames.push(frame)
       if ((bytes += frame?.length ?? 0) >= pullBytesMax) break
     }

@@ -228,3 +228,32 @@ it('an eviction while the clock was ahead removes no later incidents, also after
   await store.close()
   for (const { index } of [store, await open(clock, disk, { sizeMax })]) expect(index.entries().map(({ endMs }) => endMs)).toContain(2)
 })
+
+it.each([
+  ['have deleted the expired incidents at different times', 90, 0],
+  ['have different retentions', 7, 256],
+])('nodes that %s do not transfer them again and again', async (_, retentionDays, pullsPerDigestMax) => {
+  const clock = simulatedClock(80 * dayMs)
+  const stores = [await open(clock, newDisk()), await open(clock, newDisk(), { retentionMs: retentionDays * dayMs })]
+  for (const store of stores)
+    for (let i = 0; i < 800; i++) store.put(incidentRecord({ alertname: 'A', id: String(i) }, 0, (i % 80) * dayMs + 1), 'own')
+  clock.jumpWall(15.5 * dayMs)
+  stores[1].removeExpired()
+  const nodes = [0, 1].map((number) => ({ number, reads: 4, state: 'member', address: `http://${number}` }))
+  const handlers = []
+  const traffic = { pulls: 0, pulledBytes: 0 }
+  const exchanges = stores.map((store, number) => {
+    const membership = { number, table: { nodes, revision: 1 }, fence: null, isAlive: () => true, sinceHeartbeatMs: () => 0 }
+    const request = async (node: number, message) => {
+      const response = handlers[node](message)
+      if (message.parts[0]?.key !== 'pull') return response
+      traffic.pulls++
+      traffic.pulledBytes += response.parts[0].data.length
+      return response
+    }
+    return new IncidentExchange(store, { membership, request, serve: (handler) => (handlers[number] = handler) } as never)
+  })
+  for (let i = 0; i < 65; i++) await clock.advance(1_000).then(() => exchanges.forEach(({ peer }) => peer.poll()))
+  expect(traffic.pulledBytes).toBe(0)
+  expect(traffic.pulls).toBeLessThanOrEqual(4 * pullsPerDigestMax)
+})
