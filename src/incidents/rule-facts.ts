@@ -56,7 +56,7 @@ function recordAlert(store: IncidentStore, alert: Alert, { rule, ruleKey, tenant
   const entry = store.index.find(hashOfLabels(labels), startMs)
   const end: IncidentEnd | null = resolvedAtMs === null ? null : { reason: 'resolved', atMs: resolvedAtMs }
   const rank = firedMs === null ? detailRanks.ofPendingAlert : detailRanks.ofFiringAlert
-  const isOutdated = entry === undefined || hasOutdatedStatus(entry, alert)
+  const isOutdated = entry === undefined || hasOutdatedStatus(entry, alert, rule.slotMs, store.options.clock.nowMs())
   if (!isOutdated && entry.traits.detailRank >= rank) return entry
   const { expr, forMs, group, file } = rule
   const ofRule = { expr: shortened(expr, exprCharactersMax), forMs, group, file, value: formatSampleValue(alert.value) }
@@ -69,9 +69,11 @@ function recordAlert(store: IncidentStore, alert: Alert, { rule, ruleKey, tenant
   return store.put({ labels, startMs, source: 'rule', tenant, firedMs, status, details, ...withoutEvents }, 'own')
 }
 
-function hasOutdatedStatus({ endMs, traits }: IndexEntry, { resolvedAtMs, seenAtMs }: Alert): boolean {
+function hasOutdatedStatus({ endMs, traits }: IndexEntry, { resolvedAtMs, seenAtMs }: Alert, slotMs: number, nowMs: number): boolean {
   if (endMs === null) return resolvedAtMs !== null || traits.ruleKey === ''
   if (traits.endReason === 'duplicate') return false
+  // A rule that fails repeats its last slot, and its alerts expire. An end in the future is from before the clock was set back
+  if (traits.endReason === 'unknown') return resolvedAtMs !== null || slotMs > endMs || endMs > nowMs
   // An alert that its rule has seen since has not ended then, whatever the Alertmanager or another node has concluded
-  return traits.endReason === 'unknown' || (seenAtMs > endMs && resolvedAtMs !== endMs)
+  return seenAtMs > endMs && resolvedAtMs !== endMs
 }

@@ -258,3 +258,15 @@ it('an end from a clock that was ahead does not take in the later outages of a p
   recorder.received([posted(0, 500, 0)])
   expect((await spans()).slice(1)).toEqual([[0, 0, null, null]])
 })
+
+it('the incident of a rule that keeps failing stays ended until the rule works again', async () => {
+  const { clock, spans, recorder, evaluate } = await setUp()
+  await evaluate(10, firing(10))
+  await clock.advance(hourMs)
+  for (let i = 0; i < 2; i++) recorder.review(() => [{ record: { id: 1, identity: 'Down' }, slotMs: t0 + 14, isOutdated: () => true }])
+  // A failed evaluation reports the alerts and the slot of the last successful one
+  await evaluate(10, firing(10))
+  expect(await spans()).toEqual([[10, 10, 14, 'unknown']])
+  await evaluate(hourMs, firing(10, hourMs))
+  expect(await spans()).toEqual([[10, 10, null, null]])
+})
