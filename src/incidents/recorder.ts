@@ -24,6 +24,8 @@ export type RuleSlots = () => Iterable<Readonly<{ record: EvaluatedRule['record'
 
 /** Limits the alerts that queued work refers to. */
 const queuedAlertsMax = 500_000
+/** A file may be unreadable for days, and the queue must not take the memory that paging needs. */
+const unreadableQueuedAlertsMax = 5_000
 
 export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
   readonly #deps: AlertmanagerFactsDependencies
@@ -101,7 +103,9 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
 
   #enqueue(steps: Steps<unknown>, alerts: number): void {
     if (this.#isClosed) return
-    if (this.#queuedAlerts > queuedAlertsMax) return this.#deps.store.noteDropped(alerts, null)
+    const { store } = this.#deps
+    const isUnreadable = !store.isLoaded && store.problem !== null
+    if (this.#queuedAlerts > (isUnreadable ? unreadableQueuedAlertsMax : queuedAlertsMax)) return store.noteDropped(alerts, null)
     this.#queue.push(steps)
     this.#queuedAlerts += alerts
     this.resume()

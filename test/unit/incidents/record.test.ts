@@ -270,3 +270,16 @@ it('the incident of a rule that keeps failing stays ended until the rule works a
   await evaluate(hourMs, firing(10, hourMs))
   expect(await spans()).toEqual([[10, 10, null, null]])
 })
+
+it('few facts wait in memory for a file that cannot be read', async () => {
+  const { clock, store: first } = await setUp()
+  first.options.disk.failing = () => 'permission denied'
+  first.options.disk.exists = () => true
+  const store = new IncidentStore(first.options)
+  const recorder = new IncidentRecorder({ store, tenantLabel: () => '', isCurrent: () => true })
+  void store.load()
+  await clock.advance(1)
+  const alerts = [posted(0, hourMs, 0)]
+  for (let i = 0; i < 20_000; i++) recorder.notified(alerts, t0, sent(t0))
+  expect([store.problem !== null, store.counts.dropped > 10_000]).toEqual([true, true])
+})
