@@ -71,18 +71,26 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
       this.#enqueue(this.#facts.suppressed(snapshot, [...group.alerts()]), group.size)
   }
 
-  /** @param ruleSlots null while it is unknown which rules other nodes evaluate. */
-  review(ruleSlots: RuleSlots | null): void {
-    this.#enqueue(this.#review(ruleSlots), 1)
+  get hasAlertmanager(): boolean {
+    return this.#alertmanager !== null
   }
 
-  *#review(ruleSlots: RuleSlots | null): Steps {
+  /**
+   * @param ruleSlots null while it is unknown which rules other nodes evaluate.
+   * @param hasOtherAlertmanager whether another node may have alerts that this one, without an embedded Alertmanager, cannot know.
+   */
+  review(ruleSlots: RuleSlots | null, hasOtherAlertmanager = false): void {
+    this.#enqueue(this.#review(ruleSlots, hasOtherAlertmanager), 1)
+  }
+
+  *#review(ruleSlots: RuleSlots | null, hasOtherAlertmanager: boolean): Steps {
     const { store, isCurrent } = this.#deps
     const alertmanager = this.#alertmanager
     const confirmed = alertmanager && (yield* this.#facts.received([...alertmanager.alerts()], alertmanager.silences))
     const orphans = new Map<IndexEntry, number>()
     const nowMs = store.options.clock.nowMs()
-    if (confirmed !== null) for (const entry of store.index.activeOf('').difference(confirmed)) orphans.set(entry, nowMs)
+    if (confirmed !== null || !hasOtherAlertmanager)
+      for (const entry of store.index.activeOf('').difference(confirmed ?? new Set())) orphans.set(entry, nowMs)
     const ruleKeys = new Set(store.index.active.keys()).difference(new Set(['']))
     if (ruleSlots !== null && ruleKeys.size > 0) {
       for (const { record, slotMs, isOutdated } of ruleSlots()) {

@@ -22,6 +22,8 @@ import type { IncidentStore } from '../../incidents/store.ts'
 import type { NodeId } from '../../model/ids.ts'
 
 const pullKey = 'pull'
+/** The name of a peer says whether its node has an embedded Alertmanager. */
+const nameWithAlertmanager = 'alertmanager'
 const pullBytesMax = 1 << 20
 const pullTimeoutMs = 10_000
 /** A node that falls further behind drops pushed changes, and pulls them after the next digest. */
@@ -43,19 +45,29 @@ export class IncidentExchange implements GossipedState {
   #isClosed = false
 
   /** @param store must have been loaded. Until then, other nodes take this one for down. */
-  constructor(store: IncidentStore, hive: GossipHive) {
+  constructor(store: IncidentStore, hive: GossipHive, hasAlertmanager = false) {
     this.#store = store
     this.#hive = hive
     const request: GossipHive['request'] = async (node, ...rest) =>
       (nodeOf(hive.membership.table, node)?.reads ?? 1) < recordFormats.incidents ? absent : hive.request(node, ...rest)
     const serve: GossipHive['serve'] = (respond) => hive.serve((received) => this.#withPulled(received, respond(received)))
-    this.peer = new HivePeer(this.key, { membership: hive.membership, request, serve }, [this], store.options.clock)
+    this.peer = new HivePeer(
+      hasAlertmanager ? nameWithAlertmanager : this.key,
+      { membership: hive.membership, request, serve },
+      [this],
+      store.options.clock,
+    )
     store.onChange = (frame) => this.broadcast(frame)
   }
 
   /** Whether the store has the incidents of all nodes that respond. */
   get isCurrent(): boolean {
     return this.peer.isMember && !this.isCatchingUp && this.#merging === null
+  }
+
+  /** Whether a node that responds has an embedded Alertmanager. Those of an older release may have one. */
+  get hasAlertmanager(): boolean {
+    return this.peer.addresses('absent').length > 0 || this.peer.members().some(({ name }) => name === nameWithAlertmanager)
   }
 
   /** Whether it is pulling, or has yet to compare itself with a node. */

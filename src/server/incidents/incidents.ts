@@ -73,7 +73,7 @@ export class Incidents {
   #start(): void {
     if (this.#isClosed) return
     const { clock, hive } = this.#ports
-    const exchange = (this.#exchange = hive && new IncidentExchange(this.store, hive))
+    const exchange = (this.#exchange = hive && new IncidentExchange(this.store, hive, this.recorder.hasAlertmanager))
     // Idle links need no probes, because nothing waits for them, and the digests repair what they have missed
     if (exchange !== null) this.#timers.push(every(clock, pollEveryMs, () => exchange.peer.poll(Infinity)))
     this.#timers.push(every(clock, reviewEveryMs, () => this.#review()))
@@ -83,7 +83,7 @@ export class Incidents {
 
   #review(): void {
     const nowMs = this.#ports.clock.monotonicMs()
-    this.recorder.review(this.ruleSlots())
+    this.recorder.review(this.ruleSlots(), this.#exchange?.hasAlertmanager)
     if (Math.abs(this.#steps.read().stepMs) > clockSetMs) this.#expireAfterMs = nowMs + steadyMs
     if (nowMs < this.#expireAfterMs) return
     this.#expireAfterMs = nowMs + steadyMs

@@ -283,3 +283,16 @@ it('few facts wait in memory for a file that cannot be read', async () => {
   for (let i = 0; i < 20_000; i++) recorder.notified(alerts, t0, sent(t0))
   expect([store.problem !== null, store.counts.dropped > 10_000]).toEqual([true, true])
 })
+
+it('ends the posted incidents of a server whose Alertmanager was removed, unless another node has one', async () => {
+  const { store, spans } = await setUp()
+  store.put(incidentRecord({ alertname: 'Posted' }, t0, null), 'own')
+  for (const [hasOtherAlertmanager, state] of [
+    [true, null],
+    [false, 'unknown'],
+  ] as const) {
+    const recorder = new IncidentRecorder({ store, tenantLabel: () => '', isCurrent: () => true })
+    for (let i = 0; i < 2; i++) recorder.review(null, hasOtherAlertmanager)
+    expect((await spans())[0].at(-1)).toBe(state)
+  }
+})
