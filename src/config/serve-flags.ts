@@ -312,6 +312,9 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
   }
   const maxLimit = flags['web.search.max-limit']
   if (maxLimit < 0) return fail(`--web.search.max-limit must be non-negative; got ${maxLimit} (use 0 to disable the cap)`, 1)
+  // For samples, 0 means no limit or the default. Here it would delete all incidents, and the size would do so on every node
+  if (flags['incidents.max-size'] < 1 << 20) return fail('--incidents.max-size must be at least 1MB.', 1)
+  if (flags['incidents.retention'] <= 0) return fail('--incidents.retention must be greater than 0.', 1)
   const ofMode = (mode: 'server' | 'agent'): string[] =>
     [...given]
       .filter((name) => serveFlagTable.some((spec) => spec.name === name && 'mode' in spec && spec.mode === mode))

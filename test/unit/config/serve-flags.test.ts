@@ -86,6 +86,8 @@ it.each([
   [['--agent', '--query.timeout=1m'], 'The following flag(s) can not be used in agent mode: ["--query.timeout"]', 3],
   [['--storage.agent.path=x'], 'The following flag(s) can only be used in agent mode: ["--storage.agent.path"]', 3],
   [['--auto-gomemlimit.ratio=2'], '--auto-gomemlimit.ratio must be greater than 0 and less than or equal to 1.', 1],
+  [['--incidents.max-size=0'], '--incidents.max-size must be at least 1MB.', 1],
+  [['--incidents.retention=0'], '--incidents.retention must be greater than 0.', 1],
   [['--web.search.max-limit=-1'], '--web.search.max-limit must be non-negative; got -1 (use 0 to disable the cap)', 1],
   [
     ['--enable-feature=metadata-default-time-range', '--web.metadata.default-time-range=0s'],
