@@ -1,6 +1,7 @@
 // Reads the incidents from before the record out of the raw samples of ALERTS. An incident is a run of samples of one alert, pending or
 // firing, up to a staleness marker or a gap. Runs are followed beyond the requested range, so that times and ids do not depend on it.
 import { detailRanks, type IncidentRecord } from '../../protocols/bus/incident-records.ts'
+import { PromhiveError } from '../base/errors.ts'
 import { labelsKey, labelValue, metricNameLabel, withoutLabels, type Labels } from '../model/labels.ts'
 import { equals, type Matcher } from '../model/matcher.ts'
 import { metadataLabels } from '../model/metadata.ts'
@@ -25,9 +26,11 @@ type Run = { startMs: number; firedMs: number | null; lastMs: number; endMs: num
 type AlertRuns = { readonly labels: Labels; readonly runs: Run[] }
 
 const pieceMs = 86_400_000
+/** Few samples can make many runs, and each takes about 1.5 KiB outside of the memory for queries. */
+const runsMax = 20_000
 const notOfAlert = new Set([...metadataLabels, metricNameLabel, 'alertstate'])
 
-/** The incidents that were active in the range, and whose labels pass `accepts`. `matchers` only narrow the reads. */
+/** The incidents that were active in the range, and whose labels pass `accepts`. `matchers` only narrow the reads. May throw TOO_LARGE. */
 export async function incidentsFromSamples(
   source: SampleSource,
   range: Readonly<{ startMs: number; endMs: number }>,
@@ -36,6 +39,7 @@ export async function incidentsFromSamples(
 ): Promise<IncidentRecord[]> {
   const { gapMs, oldestMs, newestMs } = source
   const alerts = new Map<string, AlertRuns>()
+  let runCount = 0
   const read = async (startMs: number, endMs: number, names: readonly string[] | null): Promise<number> => {
     const selector = [equals(metricNameLabel, 'ALERTS'), ...matchers, ...(names === null ? [] : [matcherOfValues('alertname', names)])]
     const found = await source.select(selector, startMs, endMs)
@@ -44,7 +48,12 @@ export async function incidentsFromSamples(
       if (!accepts(labels)) continue
       const key = labelsKey(labels)
       if (!alerts.has(key)) alerts.set(key, { labels, runs: [] })
-      addRuns(series, gapMs, alerts.get(key)!.runs)
+      const { runs } = alerts.get(key)!
+      runCount -= runs.length
+      addRuns(series, gapMs, runs)
+      runCount += runs.length
+      if (runCount > runsMax)
+        throw new PromhiveError('TOO_LARGE', `alerts began or fired more than ${runsMax} times: shorten the range, or add matchers`)
     }
     return found.length
   }

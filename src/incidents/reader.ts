@@ -112,8 +112,11 @@ export class IncidentReader {
 
   /** An alert that was active when the record began is in both. */
   #recordedInsteadOf(hash: string, { startMs, status }: IncidentRecord): IndexEntry | undefined {
-    const entries = this.#deps.store.index.withLabels(hash)
-    return entries.find((entry) => entry.startMs <= status.end!.atMs && (entry.endMs ?? Infinity) > startMs)
+    for (const entry of this.#deps.store.index.withLabels(hash)) {
+      if (entry.startMs > status.end!.atMs) break
+      if ((entry.endMs ?? Infinity) > startMs) return entry
+    }
+    return undefined
   }
 
   #source(): SampleSource {

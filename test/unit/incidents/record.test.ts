@@ -296,3 +296,17 @@ it('ends the posted incidents of a server whose Alertmanager was removed, unless
     expect((await spans())[0].at(-1)).toBe(state)
   }
 })
+
+it('warns instead of reading a flood of incidents from samples', async () => {
+  const blips = Array.from({ length: 20_001 }, (_, i) => ({
+    state: 'pending',
+    fromMs: -(2 * i + 2) * minuteMs,
+    toMs: -(2 * i + 1) * minuteMs,
+  }))
+  const { store } = await setUp()
+  const select = async (_, startMs, endMs) =>
+    blips.filter(({ fromMs }) => t0 + fromMs >= startMs && t0 + fromMs <= endMs).map((one) => rawSeries(one, startMs, endMs))
+  const reader = new IncidentReader({ store, scope: null, samples: { select, gapMs: minuteMs }, tenantLabel: '', warnings: [] })
+  expect([(await reader.list(everything, 1, '')).total, reader.warnings]).toEqual([0, [expect.stringContaining('more than 20000')]])
+  expect((await reader.list({ ...everything, startMs: t0 - hourMs }, 1, '')).total).toBe(30)
+})
