@@ -5,7 +5,14 @@ import { printDuration } from '../model/duration.ts'
 import { labelsFromObject, printLabels } from '../model/labels.ts'
 import { calendarOf } from '../template/time.ts'
 
-const escaped = (text: string): string => text.replace(/[\\`*_[\]<>|#&~!]/g, '\\$&').replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
+const escaped = (text: string): string => text.replace(/[\\`*_[\]<>|#&~!$]/g, '\\$&').replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
+
+/** Renderers link a bare URL, but keep the backslashes of its escapes. Between angle brackets it needs none. */
+const withLinks = (text: string): string =>
+  text
+    .split(/(https?:\/\/[\w\-.~:/?#[\]@!$&'()*+,;=%]*[\w/=])/)
+    .map((part, i) => (i % 2 === 0 ? escaped(part) : `<${part}>`))
+    .join('')
 
 function codeBlock(text: string): string {
   const fence = '`'.repeat((text.match(/`+/g) ?? []).reduce((most, run) => Math.max(most, run.length + 1), 3))
@@ -56,7 +63,7 @@ export function incidentMarkdown(incident: Incident, zone: TimeZone, url: string
     `- Labels: ${escaped(printLabels(labelsFromObject(labels)))}`,
     ...(firedMs === null || endMs === null ? [`- State: ${incident.state}`] : [`- Fired for: ${roundedDuration(endMs - firedMs)}`]),
     ...(value === null ? [] : [`- Value: ${value}`]),
-    ...Object.entries(annotations).map(([name, text]) => `- ${escaped(name)}: ${escaped(text)}`),
+    ...Object.entries(annotations).map(([name, text]) => `- ${escaped(name)}: ${withLinks(text)}`),
     `- Link: <${url}>`,
   ]
   const rows = timeline.map((event) => `| ${timeText(event.atMs, zone)} | ${escaped(eventText(event, firedMs !== null, zone))} |`)

@@ -310,3 +310,10 @@ it('warns instead of reading a flood of incidents from samples', async () => {
   expect([(await reader.list(everything, 1, '')).total, reader.warnings]).toEqual([0, [expect.stringContaining('more than 20000')]])
   expect((await reader.list({ ...everything, startMs: t0 - hourMs }, 1, '')).total).toBe(30)
 })
+
+it('a URL in an annotation is a link in Markdown, and the rest is text', async () => {
+  const { list, recorder, reader } = await setUp()
+  recorder.received([posted(0, hourMs, 0, { annotations: ['runbook', 'See https://x.org/a_b?c=1&d=2#e. $1$ https://x.org/<b>_'] })])
+  const text = incidentMarkdown(await reader().get((await list())[0].id), utc, 'http://x')
+  expect(text).toContain(String.raw`- runbook: See <https://x.org/a_b?c=1&d=2#e>. \$1\$ <https://x.org/>\<b\>\_`)
+})
