@@ -12,14 +12,26 @@ export type Evictable = Readonly<{ traits: Pick<Traits, 'tenant' | 'name'>; fire
 export type Floors = ReadonlyMap<string, number>
 /** Without a name, it is the whole tenant. */
 export type FloorGroup = readonly [tenant: string, name?: string, hasFired?: boolean]
+type GroupKeys = Readonly<{ tenant: string; fired: string; cleared: string }>
 
 const groupKey = (...group: FloorGroup): string => JSON.stringify(group)
-const ruleKeyOf = ({ traits, firedMs }: Evictable): string => groupKey(traits.tenant, traits.name, firedMs !== null)
+
+/** An eviction needs the keys of all incidents, and those of a rule share their traits. */
+const knownKeys = new WeakMap<Evictable['traits'], GroupKeys>()
+
+function keysOf(traits: Evictable['traits']): GroupKeys {
+  const { tenant, name } = traits
+  if (!knownKeys.has(traits))
+    knownKeys.set(traits, { tenant: groupKey(tenant), fired: groupKey(tenant, name, true), cleared: groupKey(tenant, name, false) })
+  return knownKeys.get(traits)!
+}
+
+const ruleKeyOf = ({ traits, firedMs }: Evictable): string => keysOf(traits)[firedMs === null ? 'cleared' : 'fired']
 export const parseFloorGroup = (key: string): FloorGroup => JSON.parse(key) as FloorGroup
 
 export function isBelowFloor(incident: Evictable, floors: Floors): boolean {
   if (incident.endMs === null || floors.size === 0) return false
-  return incident.endMs <= Math.max(floors.get(ruleKeyOf(incident)) ?? -Infinity, floors.get(groupKey(incident.traits.tenant)) ?? -Infinity)
+  return incident.endMs <= Math.max(floors.get(ruleKeyOf(incident)) ?? -Infinity, floors.get(keysOf(incident.traits).tenant) ?? -Infinity)
 }
 
 /** The floors that free at least `excess`, as far as incidents that have ended can. */

@@ -59,7 +59,10 @@ export class IncidentIndex {
   readonly #traits = new Map<string, Traits>()
 
   entries(): IndexEntry[] {
-    return this.#buckets.flatMap((_, bucket) => this.inBucket(bucket))
+    // flatMap takes several times as long
+    const all: IndexEntry[] = []
+    for (const bucket of this.#buckets) for (const { entries } of bucket.values()) for (const entry of entries) all.push(entry)
+    return all
   }
 
   *allSeries(): Generator<IncidentSeries> {

@@ -14,7 +14,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
 import { BackupFiles } from '../storage/backup-files.ts'
-import { copyState } from '../storage/backup-state.ts'
+import { copyIncidents, copyState } from '../storage/backup-state.ts'
 import { awaitDeletions } from '../storage/pending-deletions.ts'
 import { StorageVerification } from '../storage/verification.ts'
 import type { Verification, VerificationAction } from '../../../protocols/http/verification-responses.ts'
@@ -210,7 +210,9 @@ export class Admin implements AdminBackend {
         await takeSlices(makeForeign(disk, `${all}/${temporary}`, dataDirectory), this.#deps.clock)
       if (isBackup && order.withState === true && this.#deps.isDrained?.() !== true) {
         const pushedGroups = await this.#deps.pushedGroups?.()
-        copyState({ ...this.#deps, pushedGroups }, `${all}/${temporary}`, order.stateFolders ?? olderStateFolders)
+        const folders = order.stateFolders ?? olderStateFolders
+        copyState({ ...this.#deps, pushedGroups }, `${all}/${temporary}`, folders)
+        await takeSlices(copyIncidents(this.#deps, `${all}/${temporary}`, folders), this.#deps.clock)
       }
       if (order.origin) writeOrigin(disk, `${all}/${temporary}`, order.origin)
       disk.rename(`${all}/${temporary}`, `${all}/${name}`)

@@ -3,6 +3,7 @@
 import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { entryFiles, incidentsFile, pushedGroupsFile, stateFolders } from '../../../protocols/http/backup-responses.ts'
+import type { Steps } from '../../base/steps.ts'
 import { directoryOf, type Disk } from '../../ports/disk.ts'
 import { documentKinds } from '../../documents/kinds.ts'
 
@@ -38,22 +39,29 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
     const end = splitDelimited(bytes, () => {})
     write(file, bytes.subarray(0, end))
   }
-  if (folders.includes(directoryOf(incidentsFile)) && disk.exists(`${dataDirectory}/${incidentsFile}`))
-    copyInPieces(disk, `${dataDirectory}/${incidentsFile}`, `${to}/${incidentsFile}`)
   if (pushedGroups !== undefined) write(pushedGroupsFile, pushedGroups)
   for (const path of Object.values(documentKinds).flatMap(({ directory }) => filesBelow(disk, `${dataDirectory}/${directory}`)))
     if (!path.endsWith('.tmp')) write(path.slice(dataDirectory.length + 1), disk.read(path))
 }
 
-/** For a file that is too large for the memory, and whose reader skips an incomplete end. */
-function copyInPieces(disk: Disk, from: string, to: string): void {
+/** This file is large, so it is copied in steps. It may grow or be replaced meanwhile, and its reader skips an incomplete end. */
+export function* copyIncidents(
+  { disk, dataDirectory }: Pick<StateSources, 'disk' | 'dataDirectory'>,
+  backup: string,
+  folders = stateFolders,
+): Steps {
+  const [from, to] = [`${dataDirectory}/${incidentsFile}`, `${backup}/${incidentsFile}`]
+  if (!folders.includes(directoryOf(incidentsFile)) || !disk.exists(from)) return
   disk.makeDirectory(directoryOf(to))
   const piece = new Uint8Array(1 << 20)
   const source = disk.open(from, 'read')
   try {
     const copy = disk.open(to, 'create')
     try {
-      for (let at = 0, bytes; (bytes = source.read(piece, at)) > 0; at += bytes) copy.write(piece.subarray(0, bytes), at)
+      for (let at = 0, bytes; (bytes = source.read(piece, at)) > 0; at += bytes) {
+        copy.write(piece.subarray(0, bytes), at)
+        yield
+      }
     } finally {
       copy.close()
     }
