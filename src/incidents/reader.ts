@@ -119,6 +119,10 @@ export class IncidentReader {
     return undefined
   }
 
+  get recordedSinceMs(): number {
+    return this.#deps.store.beganMs
+  }
+
   #source(): SampleSource {
     const { store, samples } = this.#deps
     return { ...samples, oldestMs: this.#nowMs - store.options.retentionMs, newestMs: store.beganMs }

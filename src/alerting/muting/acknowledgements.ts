@@ -55,31 +55,42 @@ export function acknowledgementOf(silence: Silence): Acknowledgement | null {
 export type AlertSilences = Readonly<{
   /** Sorted ids of the active silences that apply to the alert, including acknowledgements. */
   ids: readonly string[]
+  /** For a resolved alert: whether it was acknowledged until its end. */
   isAcknowledged: boolean
   /** Ids of the alert's acknowledgements that are still active, although their incident has ended. */
   ended: readonly string[]
+  /** When an acknowledged incident gave way to the current one; 0 if none did. Receivers whose last notification is older are paged. */
+  refiredAtMs: number
 }>
-const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [] }
+const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [], refiredAtMs: 0 }
 
 export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, nowMs: number): AlertSilences {
-  const found = silences.matching(alert.identity.labels)
+  // The first route that sees the end of an incident expires its acknowledgement, which slower routes and retries still need
+  const found = silences.matching(alert.identity.labels, true)
   if (found.length === 0) return noSilences
   const ids: string[] = []
   const ended: string[] = []
   let isAcknowledged = false
+  let refiredAtMs = 0
   for (const silence of found) {
-    if (silenceState(silence, nowMs) !== 'active') continue
+    const state = silenceState(silence, nowMs)
+    if (state === 'pending') continue
     const acknowledgement = acknowledgementOf(silence)
     if (acknowledgement !== null) {
       // The matchers also match alerts with more labels
       if (acknowledgement.alert.key !== alert.identity.key) continue
-      if (isOver(acknowledgement, alert, nowMs)) ended.push(silence.id)
-      if (!covers(acknowledgement, alert)) continue
-      isAcknowledged = true
+      if (state === 'active' && isOver(acknowledgement, alert, nowMs)) ended.push(silence.id)
+      if (!covers(acknowledgement, alert)) {
+        // Unlike the latest start, `startsAt` does not advance when a sender merely restarts
+        if (alert.startsAt.ms > acknowledgement.firingSinceMs)
+          refiredAtMs = Math.max(refiredAtMs, Math.min(alert.startsAt.ms, acknowledgement.endsAtMs))
+        continue
+      }
+      isAcknowledged ||= state === 'active' || isResolved(alert, Math.min(acknowledgement.endsAtMs, nowMs))
     }
-    ids.push(silence.id)
+    if (state === 'active') ids.push(silence.id)
   }
-  return { ids: ids.sort(), isAcknowledged, ended }
+  return { ids: ids.sort(), isAcknowledged, ended, refiredAtMs }
 }
 
 /** Whether this is the acknowledged incident. An earlier start is no new incident: the other server of an HA pair has seen it first. */

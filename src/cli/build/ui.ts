@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { rolldown } from 'rolldown'
+import { rolldown, type Plugin } from 'rolldown'
 import { viteDynamicImportVarsPlugin, viteImportGlobPlugin } from 'rolldown/experimental'
 
 /** Files that browsers request with these names. */
@@ -19,6 +19,19 @@ const shortened = (css: string): string =>
     .replace(/([:,]) /g, '$1')
     .replaceAll(';}', '}')
 
+/** A style sheet that a module imports is loaded with that module, so it adds nothing to the first load of other pages. */
+const importedStyles: Plugin = {
+  name: 'imported-styles',
+  load(id) {
+    if (!id.endsWith('.css')) return null
+    const text = JSON.stringify(shortened(readFileSync(id, 'utf8')))
+    return {
+      code: `const sheet = new CSSStyleSheet(); sheet.replaceSync(${text}); document.adoptedStyleSheets.push(sheet)`,
+      moduleType: 'js',
+    }
+  },
+}
+
 export async function buildUi(sources: string, target: string): Promise<void> {
   const assets = join(target, 'assets')
   mkdirSync(assets, { recursive: true })
@@ -26,7 +39,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
     input: join(sources, 'ui/main.tsx'),
     platform: 'browser',
     // pages are loaded by their names
-    plugins: [viteDynamicImportVarsPlugin(), viteImportGlobPlugin()],
+    plugins: [viteDynamicImportVarsPlugin(), viteImportGlobPlugin(), importedStyles],
     logLevel: 'warn',
   })
   const { output } = await built.write({

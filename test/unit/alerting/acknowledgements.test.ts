@@ -97,6 +97,18 @@ describe.each([
     expect(await world.pages(2)).toEqual(['firing: a'])
   })
 
+  it.each([true, false])('pages once for an outage that follows between two flushes, if acknowledged: %s', async (isAcknowledged) => {
+    const world = await open({ ...options, routes: [{ continue: true }, { receiver: 'boss', group_interval: '3m' }] })
+    world.fire('a')
+    await world.pages(2)
+    if (isAcknowledged) await world.acknowledge('a')
+    await world.clock.advance(50_000)
+    world.resolve('a')
+    await world.clock.advance(5_000)
+    world.fire('a')
+    expect((await world.pages(6)).sort()).toEqual(isAcknowledged ? ['boss firing: a', 'firing: a'] : [])
+  })
+
   it('pages for other alerts of the group, and does not resolve the group before the acknowledged alert', async () => {
     const world = await acknowledged(options)
     world.fire('b')
@@ -154,6 +166,18 @@ describe('an acknowledgement', () => {
     expect(await world.pages(2)).toEqual(['resolved: -a'])
   })
 
+  it.each(['inhibited', 'silenced'])('is resolved on a slower route too, although the alert is %s', async (kind) => {
+    const routes = [{ continue: true }, { receiver: 'boss', group_interval: '5m' }]
+    const world = await open({ routes, more: { inhibit_rules: [{ source_matchers: ['host=c'], target_matchers: ['host=a'] }] } })
+    world.fire('a')
+    await world.pages(1)
+    await world.acknowledge('a')
+    await world.silence(kind === 'silenced' ? 'a' : 'c')
+    if (kind === 'inhibited') world.fire('c')
+    world.resolve('a')
+    expect(await world.pages(6)).toEqual(['resolved: -a', 'boss resolved: -a'])
+  })
+
   it('sends nothing while a time interval mutes the route', async () => {
     const more = { time_intervals: [{ name: 'later', time_intervals: [{ times: [{ start_time: '08:05', end_time: '09:00' }] }] }] }
     const world = await acknowledged({ routes: [{ mute_time_intervals: ['later'] }], more })
@@ -162,8 +186,17 @@ describe('an acknowledgement', () => {
     expect([await world.pages(2), world.active()]).toEqual([[], [0]])
   })
 
-  it('sends the resolution again if the receiver has failed', async () => {
+  it('sends the resolution after a time interval that has muted the route for longer than the log keeps an entry', async () => {
+    const more = { time_intervals: [{ name: 'later', time_intervals: [{ times: [{ start_time: '08:05', end_time: '09:30' }] }] }] }
+    const world = await acknowledged({ routes: [{ mute_time_intervals: ['later'] }], more })
+    expect(await world.pages(95)).toEqual([])
+    world.resolve('a')
+    expect(await world.pages(2)).toEqual(['resolved: -a'])
+  })
+
+  it('sends the resolution again if the receiver has failed, although the alert is silenced', async () => {
     const world = await acknowledged()
+    await world.silence('a')
     world.pager.accepts = () => false
     world.resolve('a')
     await world.pages(2)
@@ -242,6 +275,13 @@ describe('the acknowledged incident', () => {
     expect([await pages(12, 20_000, 0), await pages(12, 0, 40_000)]).toEqual([[], []])
   })
 
+  it('ends when a restarted sender reports a later start, but pages only with the next repeat', async () => {
+    const world = await acknowledged()
+    await world.pages(1)
+    world.fire('a')
+    expect([await world.pages(6), await world.pages(3)]).toEqual([[], ['firing: a']])
+  })
+
   it.each([null, 4 * minuteMs])('of a sender without starts lasts until that cannot be heard; lifetime: %s', async (lifetimeMs) => {
     const world = await open()
     const pages = (minutes) => world.pagesWhile(minutes, () => world.post('a', null, lifetimeMs && world.clock.nowMs() + lifetimeMs))
@@ -287,7 +327,7 @@ describe('the acknowledged incident', () => {
     [1_500, 900, 900, true, true],
   ])('since %d, and an alert from %d to %d', (sinceMs, startMs, endMs, isMuted, isExpired) => {
     const found = silencesOf(alertOf(startMs, endMs), { matching: () => [silenceOf(sinceMs)] }, 1_000)
-    expect(found).toEqual({ ids: isMuted ? ['s'] : [], isAcknowledged: isMuted, ended: isExpired ? ['s'] : [] })
+    expect(found).toMatchObject({ ids: isMuted ? ['s'] : [], isAcknowledged: isMuted, ended: isExpired ? ['s'] : [] })
   })
 
   it('is recognized by comment and matchers together', () => {
