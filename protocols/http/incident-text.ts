@@ -15,7 +15,14 @@ export type Surroundings = Readonly<{ related: readonly TimelineRow[]; elsewhere
 
 export const shortenedTimelineNote = 'Events in the middle of this timeline were dropped.'
 
-const escaped = (text: string): string => text.replace(/[\\`*_[\]<>|#&~!]/g, '\\$&').replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
+const escaped = (text: string): string => text.replace(/[\\`*_[\]<>|#&~!$]/g, '\\$&').replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
+
+/** Renderers link a bare URL, but keep the backslashes of its escapes. Between angle brackets it needs none. */
+const withLinks = (text: string): string =>
+  text
+    .split(/(https?:\/\/[\w\-.~:/?#[\]@!$&'()*+,;=%]*[\w/=])/)
+    .map((part, i) => (i % 2 === 0 ? escaped(part) : `<${part}>`))
+    .join('')
 
 function codeBlock(text: string): string {
   const fence = '`'.repeat((text.match(/`+/g) ?? []).reduce((most, run) => Math.max(most, run.length + 1), 3))
@@ -58,7 +65,7 @@ export function markdownOf(incident: Incident, format: Format, url: string, surr
     `- Labels: ${escaped(format.labels(labels))}`,
     ...(firedMs === null || endMs === null ? [`- State: ${incident.state}`] : [`- Fired for: ${format.duration(endMs - firedMs)}`]),
     ...(value === null ? [] : [`- Value: ${value}`]),
-    ...Object.entries(annotations).map(([name, text]) => `- ${escaped(name)}: ${escaped(text)}`),
+    ...Object.entries(annotations).map(([name, text]) => `- ${escaped(name)}: ${withLinks(text)}`),
     `- Link: <${url}>`,
   ]
   const table = (title: string, rows: readonly TimelineRow[]): string =>

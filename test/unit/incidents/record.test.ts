@@ -251,3 +251,69 @@ it('filters, pages through equal starts, and counts nights in a time zone', asyn
     { name: 'Short', short: 3, pagedShort: 2 },
   ])
 })
+
+it('an end from a clock that was ahead does not take in the later outages of a posted alert', async () => {
+  const { spans, store, recorder } = await setUp()
+  store.put(incidentRecord({ alertname: 'Down', team: 'a' }, t0 - hourMs, t0 + 999 * dayMs), 'own')
+  recorder.received([posted(0, 500, 0)])
+  expect((await spans()).slice(1)).toEqual([[0, 0, null, null]])
+})
+
+it('the incident of a rule that keeps failing stays ended until the rule works again', async () => {
+  const { clock, spans, recorder, evaluate } = await setUp()
+  await evaluate(10, firing(10))
+  await clock.advance(hourMs)
+  for (let i = 0; i < 2; i++) recorder.review(() => [{ record: { id: 1, identity: 'Down' }, slotMs: t0 + 14, isOutdated: () => true }])
+  // A failed evaluation reports the alerts and the slot of the last successful one
+  await evaluate(10, firing(10))
+  expect(await spans()).toEqual([[10, 10, 14, 'unknown']])
+  await evaluate(hourMs, firing(10, hourMs))
+  expect(await spans()).toEqual([[10, 10, null, null]])
+})
+
+it('few facts wait in memory for a file that cannot be read', async () => {
+  const { clock, store: first } = await setUp()
+  first.options.disk.failing = () => 'permission denied'
+  first.options.disk.exists = () => true
+  const store = new IncidentStore(first.options)
+  const recorder = new IncidentRecorder({ store, tenantLabel: () => '', isCurrent: () => true })
+  void store.load()
+  await clock.advance(1)
+  const alerts = [posted(0, hourMs, 0)]
+  for (let i = 0; i < 20_000; i++) recorder.notified(alerts, t0, sent(t0))
+  expect([store.problem !== null, store.counts.dropped > 10_000]).toEqual([true, true])
+})
+
+it('ends the posted incidents of a server whose Alertmanager was removed, unless another node has one', async () => {
+  const { store, spans } = await setUp()
+  store.put(incidentRecord({ alertname: 'Posted' }, t0, null), 'own')
+  for (const [hasOtherAlertmanager, state] of [
+    [true, null],
+    [false, 'unknown'],
+  ] as const) {
+    const recorder = new IncidentRecorder({ store, tenantLabel: () => '', isCurrent: () => true })
+    for (let i = 0; i < 2; i++) recorder.review(null, hasOtherAlertmanager)
+    expect((await spans())[0].at(-1)).toBe(state)
+  }
+})
+
+it('warns instead of reading a flood of incidents from samples', async () => {
+  const blips = Array.from({ length: 20_001 }, (_, i) => ({
+    state: 'pending',
+    fromMs: -(2 * i + 2) * minuteMs,
+    toMs: -(2 * i + 1) * minuteMs,
+  }))
+  const { store } = await setUp()
+  const select = async (_, startMs, endMs) =>
+    blips.filter(({ fromMs }) => t0 + fromMs >= startMs && t0 + fromMs <= endMs).map((one) => rawSeries(one, startMs, endMs))
+  const reader = new IncidentReader({ store, scope: null, samples: { select, gapMs: minuteMs }, tenantLabel: '', warnings: [] })
+  expect([(await reader.list(everything, 1, '')).total, reader.warnings]).toEqual([0, [expect.stringContaining('more than 20000')]])
+  expect((await reader.list({ ...everything, startMs: t0 - hourMs }, 1, '')).total).toBe(30)
+})
+
+it('a URL in an annotation is a link in Markdown, and the rest is text', async () => {
+  const { list, recorder, reader } = await setUp()
+  recorder.received([posted(0, hourMs, 0, { annotations: ['runbook', 'See https://x.org/a_b?c=1&d=2#e. $1$ https://x.org/<b>_'] })])
+  const text = incidentMarkdown(await reader().get((await list())[0].id), utc, 'http://x')
+  expect(text).toContain(String.raw`- runbook: See <https://x.org/a_b?c=1&d=2#e>. \$1\$ <https://x.org/>\<b\>\_`)
+})

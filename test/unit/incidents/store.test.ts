@@ -203,3 +203,57 @@ it('a new node gets everything, equal nodes exchange only digests, and a node of
   await run(120)
   expect([traffic.bytes > 0, traffic.bytes < 20_000, traffic.toOlder]).toEqual([true, true, 0])
 })
+
+it('the repeated notifications of a storm push out no other rule', async () => {
+  const store = await open(simulatedClock(100_000), newDisk(), { sizeMax: 100_000 })
+  for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare' }, i, i + 1), 'own')
+  store.put(incidentRecord({ alertname: 'Rare' }, 50, null), 'own')
+  for (let atMs = 100; atMs < 130; atMs++) {
+    const events = [pageEvent(atMs)]
+    for (let i = 0; i < 100; i++) store.put(incidentRecord({ alertname: 'Storm', id: String(i) }, 100, null, { events }), 'own')
+    store.put(incidentRecord({ alertname: 'Rare' }, 50, null, { events }), 'own')
+  }
+  const records = [...contentOf(store).values()].filter(({ status }) => status.end === null)
+  expect([countOf(store, 'Rare'), store.index.size <= 100_000]).toEqual([31, true])
+  expect(new Set(records.map(({ labels, events }) => `${labels[1]} ${events.length}`))).toEqual(new Set(['Rare 30', 'Storm 3']))
+})
+
+it('an eviction while the clock was ahead removes no later incidents, also after a restart', async () => {
+  const [clock, disk, sizeMax] = [simulatedClock(3_650 * dayMs), newDisk(), 100_000]
+  const store = await open(clock, disk, { sizeMax })
+  for (let i = 400; i > 0; i--) store.put(incidentRecord({ alertname: 'A' }, clock.nowMs() - i, clock.nowMs() - i), 'own')
+  expect(store.counts.evicted).toBeGreaterThan(0)
+  clock.jumpWall(-3_649 * dayMs)
+  store.put(incidentRecord({ alertname: 'A' }, 1, 2), 'own')
+  await store.close()
+  for (const { index } of [store, await open(clock, disk, { sizeMax })]) expect(index.entries().map(({ endMs }) => endMs)).toContain(2)
+})
+
+it.each([
+  ['have deleted the expired incidents at different times', 90, 0],
+  ['have different retentions', 7, 256],
+])('nodes that %s do not transfer them again and again', async (_, retentionDays, pullsPerDigestMax) => {
+  const clock = simulatedClock(80 * dayMs)
+  const stores = [await open(clock, newDisk()), await open(clock, newDisk(), { retentionMs: retentionDays * dayMs })]
+  for (const store of stores)
+    for (let i = 0; i < 800; i++) store.put(incidentRecord({ alertname: 'A', id: String(i) }, 0, (i % 80) * dayMs + 1), 'own')
+  clock.jumpWall(15.5 * dayMs)
+  stores[1].removeExpired()
+  const nodes = [0, 1].map((number) => ({ number, reads: 4, state: 'member', address: `http://${number}` }))
+  const handlers = []
+  const traffic = { pulls: 0, pulledBytes: 0 }
+  const exchanges = stores.map((store, number) => {
+    const membership = { number, table: { nodes, revision: 1 }, fence: null, isAlive: () => true, sinceHeartbeatMs: () => 0 }
+    const request = async (node: number, message) => {
+      const response = handlers[node](message)
+      if (message.parts[0]?.key !== 'pull') return response
+      traffic.pulls++
+      traffic.pulledBytes += response.parts[0].data.length
+      return response
+    }
+    return new IncidentExchange(store, { membership, request, serve: (handler) => (handlers[number] = handler) } as never)
+  })
+  for (let i = 0; i < 65; i++) await clock.advance(1_000).then(() => exchanges.forEach(({ peer }) => peer.poll()))
+  expect(traffic.pulledBytes).toBe(0)
+  expect(traffic.pulls).toBeLessThanOrEqual(4 * pullsPerDigestMax)
+})
