@@ -79,6 +79,11 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   await untilLatest('bank', paged)
   await server.stop()
   await start(home)
+  // If the first evaluation resolved the alert, its samples would end in the downtime, before its incident
+  const query = new URLSearchParams({ query: `timestamp(ALERTS{team="shop"}) > ${Date.now() / 1_000}` })
+  const sampleAfterStart = async () =>
+    (await (await fetch(`${server.url}/api/v1/query?${query}`, { headers: bearer('admin') })).json()).data.result[0]
+  await until('the rule has seen the alert again', sampleAfterStart, waitMs, 250)
   broken.shop = 0
   expect(await untilLatest('shop', whole)).toMatchObject({ id: first.id, firedMs: first.firedMs, endReason: 'resolved' })
   broken.shop = 1
