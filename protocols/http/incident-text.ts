@@ -20,7 +20,7 @@ const escaped = (text: string): string => text.replace(/[\\`*_[\]<>|#&~!$]/g, '\
 /** Renderers link a bare URL, but keep the backslashes of its escapes. Between angle brackets it needs none. */
 const withLinks = (text: string): string =>
   text
-    .split(/(https?:\/\/[\w\-.~:/?#[\]@!$&'()*+,;=%]*[\w/=])/)
+    .split(/(https?:\/\/(?:[^\s\p{C}<>()"`\\]|\(\w*\))+(?<![.,:;!?']))/u)
     .map((part, i) => (i % 2 === 0 ? escaped(part) : `<${part}>`))
     .join('')
 

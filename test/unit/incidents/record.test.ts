@@ -313,7 +313,9 @@ it('warns instead of reading a flood of incidents from samples', async () => {
 
 it('a URL in an annotation is a link in Markdown, and the rest is text', async () => {
   const { list, recorder, reader } = await setUp()
-  recorder.received([posted(0, hourMs, 0, { annotations: ['runbook', 'See https://x.org/a_b?c=1&d=2#e. $1$ https://x.org/<b>_'] })])
+  recorder.received([
+    posted(0, hourMs, 0, { annotations: ['runbook', 'See https://x.org/a_b?c=1&d=2#e. $1$ https://x.org/<b>_ (http://x/ü_(a))'] }),
+  ])
   const text = incidentMarkdown(await reader().get((await list())[0].id), utc, 'http://x')
-  expect(text).toContain(String.raw`- runbook: See <https://x.org/a_b?c=1&d=2#e>. \$1\$ <https://x.org/>\<b\>\_`)
+  expect(text).toContain(String.raw`- runbook: See <https://x.org/a_b?c=1&d=2#e>. \$1\$ <https://x.org/>\<b\>\_ (<http://x/ü_(a)>)`)
 })
