@@ -101,7 +101,7 @@ describe('evaluations', () => {
   it('an alert that fires again forgets its previous end', async () => {
     const rule = ruleOf({}, [resolved(10)])
     await evaluate(rule, 20, 'a')
-    expect(alertsOf(rule)).toEqual([firing(20, { activeAtMs: 20, firedAtMs: 20, value: 20 })])
+    expect(alertsOf(rule)).toEqual([firing(20, { activeAtMs: 20, beganAtMs: 20, firedAtMs: 20, value: 20 })])
   })
 
   it('the name of a tenant is never a template', async () => {

@@ -29,7 +29,7 @@ it.each([
   scrape()
   const none = { parts: () => [] }
   const context = { shards: null, memory: { reserve: () => {}, release: () => {} }, pause: (freeze) => (freeze(), scrape(), true) }
-  const request = { matchers: [[{ name: '__name__', kind: '=', value: 'm' }]], startMs: 0, endMs: 1000 }
+  const request = { matchers: [[{ name: '__name__', kind: '=', value: 'm' }]], startMs: 0, endMs: 1000, limit: 0 }
   const steps = latestOf({ head, blocks: none, hinted: none }, request, context)
   let step = steps.next()
   while (!step.done) step = steps.next()
