@@ -1,4 +1,4 @@
-// Restores the hive's table when this node's NATS servers do not have it. Either the servers have lost their data, or the hive has moved to
+// Restores the hive's table when this node's NATS servers do not have it. Either NATS has lost its data, or the hive has moved to
 // other servers, so the node counts as partitioned and queries the other members by HTTP. If none of them is connected to servers with the
 // table, this node writes its saved table to NATS. The write also replaces the table of a younger hive of the same name, whose nodes then
 // join this one.
