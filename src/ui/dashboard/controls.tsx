@@ -1,11 +1,11 @@
 // The controls of a dashboard: time range, refresh interval, and variables.
 import { useEffect, useState } from 'preact/hooks'
-import { useAway } from '../parts/away.ts'
+import { useAway } from '../design/away.ts'
 import { nowMs } from '../server/clock.ts'
 import { FilterControl } from './variables/filter-control.tsx'
 import { readTime, timeText } from '../text.ts'
 import type { Shown } from './queries.ts'
-import { timeOf } from './times.ts'
+import { timeOf } from '../time/times.ts'
 import { allValue, shownText, valuesOf, type Held } from './variables/variables.ts'
 import { Button, Choice } from '../parts/elements.tsx'
 

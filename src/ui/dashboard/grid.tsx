@@ -8,7 +8,7 @@ import { arranged, type Placed, type Section } from './arrange.ts'
 import { usePageMarks } from './page-marks.ts'
 import { Panel } from './panels/panel.tsx'
 import type { Shown } from './queries.ts'
-import { durationMs } from './times.ts'
+import { durationMs } from '../time/times.ts'
 import { readable, type Scope } from './variables/variables.ts'
 
 /** Returns the editor's buttons for a panel. */

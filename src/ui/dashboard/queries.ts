@@ -2,7 +2,7 @@
 import type { PanelData, QueryData } from '../../../protocols/http/dashboards.ts'
 import { filtered } from './variables/filters.ts'
 import { stepsOf, stepVariables } from './steps.ts'
-import { durationMs, timeOf } from './times.ts'
+import { durationMs, timeOf } from '../time/times.ts'
 import { inExpression, readable, type Scope } from './variables/variables.ts'
 
 /** `isRelative`: the range ends now, and moves with the time. */

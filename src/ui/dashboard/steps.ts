@@ -1,6 +1,6 @@
 // Calculates the step of queries, and the durations that expressions derive from it.
 // The formulas are those of Grafana, so a dashboard shows the same curves in both.
-import { durationMs, durationOf, oneUnit } from './times.ts'
+import { durationMs, durationOf, oneUnit } from '../time/times.ts'
 
 /** Steps up to the first number are rounded to the second. */
 const rounds: readonly (readonly [most: number, rounded: number])[] = [

@@ -3,7 +3,7 @@ import type { Answered } from '../pages/parts/query-answers.ts'
 import { useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { seriesText, shortNumber, timeText, type LabelSet } from '../text.ts'
-import { LongTable } from './long-table.tsx'
+import { LongTable } from '../design/long-table.tsx'
 
 type Found = readonly Readonly<{
   seriesLabels: LabelSet

@@ -4,7 +4,7 @@ import { commonLabels, durationText, seriesText, tellingLabels, timeText, type L
 import { valueText } from '../graphs/values.ts'
 import { timesOf, type Columns } from '../graphs/columns.ts'
 import { Button, CommonLabels } from './elements.tsx'
-import { fewRows, LongTable } from './long-table.tsx'
+import { fewRows, LongTable } from '../design/long-table.tsx'
 import { colorOf, Plot, type LineStyle } from './plot.tsx'
 
 export type Line = Readonly<{

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect } from 'preact/hooks'
 import type { LinkData } from '../../../../protocols/http/dashboards.ts'
-import { useAway } from '../../parts/away.ts'
+import { useAway } from '../../design/away.ts'
 import { Button } from '../../parts/elements.tsx'
 import type { Item } from '../fields.ts'
 import { followed, type Followed, type Row } from '../links.ts'

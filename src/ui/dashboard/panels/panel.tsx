@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { useLater } from '../../navigation/later.ts'
-import { useAway } from '../../parts/away.ts'
+import { useAway } from '../../design/away.ts'
 import { clockText } from '../../text.ts'
 import { ChosenLinks, type LinkChoice } from './data-links.tsx'
 import type { MenuProps } from './menu.tsx'

@@ -5,7 +5,7 @@ import type { DashboardData, VariableData } from '../../../../protocols/http/das
 import { callApi, gapsIn, isPassing, messageOf } from '../../server/api.ts'
 import { useGaps } from '../../server/load.ts'
 import type { Shown } from '../queries.ts'
-import { durationOf } from '../times.ts'
+import { durationOf } from '../../time/times.ts'
 import { matchingOptions, optionsRequestOf } from './options.ts'
 import { chosenOf, inExpression, inOrder, inPattern, needsOf, withAuto, type Held, type Option, type Scope } from './variables.ts'
 

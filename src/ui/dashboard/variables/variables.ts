@@ -2,7 +2,7 @@
 import { escapedRegex } from '../../alerts/matchers.ts'
 import type { VariableData } from '../../../../protocols/http/dashboards.ts'
 import { roundStep } from '../steps.ts'
-import { durationMs, oneUnit } from '../times.ts'
+import { durationMs, oneUnit } from '../../time/times.ts'
 
 export const allValue = '$__all'
 

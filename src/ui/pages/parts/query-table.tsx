@@ -2,7 +2,7 @@
 import { useMemo, useState } from 'preact/hooks'
 import { csvText, download } from '../../browser/download.ts'
 import { Button, CommonLabels, Filter, matches } from '../../parts/elements.tsx'
-import { fewRows, LongTable } from '../../parts/long-table.tsx'
+import { fewRows, LongTable } from '../../design/long-table.tsx'
 import { commonLabels, seriesText, tellingLabels, type LabelSet } from '../../text.ts'
 import { valueText } from './query-value.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'

@@ -1,5 +1,5 @@
 // Explains the variables in an expression that was copied from a dashboard, and offers durations in place of Grafana's own.
-import { durationOf } from '../../dashboard/times.ts'
+import { durationOf } from '../../time/times.ts'
 import { Button } from '../../parts/elements.tsx'
 
 /** Matches strings and comments, too, so that `"$1"` in them is skipped. */

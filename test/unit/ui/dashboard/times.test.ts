@@ -1,7 +1,7 @@
 // Times and steps of a dashboard.
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { stepsOf } from '../../../../src/ui/dashboard/steps.ts'
-import { durationMs, durationOf, timeOf } from '../../../../src/ui/dashboard/times.ts'
+import { durationMs, durationOf, timeOf } from '../../../../src/ui/time/times.ts'
 import { timeOfPanel } from '../../../../src/ui/dashboard/queries.ts'
 
 const now = Date.UTC(2026, 11, 24, 8, 30, 15)

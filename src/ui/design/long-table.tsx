@@ -1,7 +1,7 @@
 // A table of any length, which renders only the visible rows.
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { Button } from './elements.tsx'
+import { Button } from '../parts/elements.tsx'
 
 const around = 10
 /** On narrower screens, columns marked `isExtra` are hidden, and long texts are wrapped. */
