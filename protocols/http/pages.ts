@@ -3,8 +3,8 @@
 
 export type Page = Readonly<{
   title: string
-  /** Where the header has a link to the page: directly, in the menu "More", or nowhere. */
-  place: 'main' | 'more' | 'hidden'
+  /** The heading below which the navigation has a link to the page; '' for none. Without a group, the page has no link there. */
+  group?: '' | 'Metrics' | 'Alerting' | 'Scraping' | 'Server'
   /** The page whose link is highlighted while this one is open. */
   of?: string
   /** What a server must have to show the page. */
@@ -17,39 +17,39 @@ export type Page = Readonly<{
 export type Pages = Readonly<Record<string, Page>>
 
 export const pagesOfPrometheus: Pages = {
-  overview: { title: 'Overview', place: 'main', needs: 'samples' },
-  query: { title: 'Query', place: 'main', needs: 'samples' },
-  explore: { title: 'Explore', place: 'main', needs: 'samples' },
-  dashboards: { title: 'Dashboards', place: 'main', needs: 'samples' },
-  dashboard: { title: 'Dashboard', place: 'hidden', of: 'dashboards', needs: 'samples' },
-  alerts: { title: 'Alerts', place: 'main', needs: 'samples' },
-  alert: { title: 'Alert', place: 'hidden', of: 'alerts', needs: 'samples' },
-  incidents: { title: 'Incidents', place: 'main', needs: 'samples' },
-  incident: { title: 'Incident', place: 'hidden', of: 'incidents', needs: 'samples' },
-  notifications: { title: 'Notifications', place: 'main', needs: 'alertmanager' },
-  silences: { title: 'Silences', place: 'main', needs: 'alertmanager' },
-  rules: { title: 'Rules', place: 'main', needs: 'samples' },
-  'rule-group': { title: 'Rule group', place: 'hidden', of: 'rules', needs: 'samples' },
-  draft: { title: 'Backtest', place: 'more', needs: 'samples' },
-  routes: { title: 'Routes', place: 'more', needs: 'saved routes' },
-  targets: { title: 'Targets', place: 'main' },
-  monitors: { title: 'Monitors', place: 'main', needs: 'monitors', wholeServer: true },
-  cluster: { title: 'Hive', place: 'main', needs: 'hive', wholeServer: true },
-  'service-discovery': { title: 'Discovery', place: 'more' },
-  'alertmanager-discovery': { title: 'Alertmanagers', place: 'more' },
-  status: { title: 'Status', place: 'more', wholeServer: true },
-  'tsdb-status': { title: 'Storage', place: 'more', needs: 'samples' },
-  history: { title: 'History', place: 'more', needs: 'history', wholeServer: true },
-  flags: { title: 'Flags', place: 'more', wholeServer: true },
-  config: { title: 'Configuration', place: 'more', wholeServer: true },
-  account: { title: 'Account', place: 'hidden' },
+  overview: { title: 'Overview', group: '', needs: 'samples' },
+  dashboards: { title: 'Dashboards', group: 'Metrics', needs: 'samples' },
+  dashboard: { title: 'Dashboard', of: 'dashboards', needs: 'samples' },
+  explore: { title: 'Explore', group: 'Metrics', needs: 'samples' },
+  query: { title: 'Query', group: 'Metrics', needs: 'samples' },
+  alerts: { title: 'Alerts', group: 'Alerting', needs: 'samples' },
+  alert: { title: 'Alert', of: 'alerts', needs: 'samples' },
+  incidents: { title: 'Incidents', group: 'Alerting', needs: 'samples' },
+  incident: { title: 'Incident', of: 'incidents', needs: 'samples' },
+  notifications: { title: 'Notifications', group: 'Alerting', needs: 'alertmanager' },
+  silences: { title: 'Silences', group: 'Alerting', needs: 'alertmanager' },
+  rules: { title: 'Rules', group: 'Alerting', needs: 'samples' },
+  'rule-group': { title: 'Rule group', of: 'rules', needs: 'samples' },
+  draft: { title: 'Backtest', group: 'Alerting', needs: 'samples' },
+  routes: { title: 'Routes', group: 'Alerting', needs: 'saved routes' },
+  targets: { title: 'Targets', group: 'Scraping' },
+  'service-discovery': { title: 'Discovery', group: 'Scraping' },
+  monitors: { title: 'Monitors', group: 'Scraping', needs: 'monitors', wholeServer: true },
+  cluster: { title: 'Hive', group: 'Server', needs: 'hive', wholeServer: true },
+  status: { title: 'Status', group: 'Server', wholeServer: true },
+  'tsdb-status': { title: 'Storage', group: 'Server', needs: 'samples' },
+  history: { title: 'History', group: 'Server', needs: 'history', wholeServer: true },
+  'alertmanager-discovery': { title: 'Alertmanagers', group: 'Server' },
+  config: { title: 'Configuration', group: 'Server', wholeServer: true },
+  flags: { title: 'Flags', group: 'Server', wholeServer: true },
+  account: { title: 'Account' },
 }
 
 export const pagesOfAlertmanager: Pages = {
-  notifications: { title: 'Notifications', place: 'main' },
-  silences: { title: 'Silences', place: 'main' },
-  status: { title: 'Status', place: 'main', file: 'alertmanager-status' },
-  account: { title: 'Account', place: 'hidden' },
+  notifications: { title: 'Notifications', group: '' },
+  silences: { title: 'Silences', group: '' },
+  status: { title: 'Status', group: '', file: 'alertmanager-status' },
+  account: { title: 'Account' },
 }
 
 /** Whether an agent, which keeps no samples, can have the page. */

@@ -210,3 +210,10 @@ export function bytesText(bytes: number): string {
 export const sentence = (message: string): string => message.replace(/[^.!?]$/, '$&.')
 
 export const sinceText = (time: string): string => `${clockText(time)}, ${agoText(time)}`
+
+/** Whether the text has all words of the filter. */
+export function matches(filter: string, text: string): boolean {
+  const lower = text.toLowerCase()
+  const words = filter.toLowerCase().split(/\s+/)
+  return words.every((word) => lower.includes(word))
+}

@@ -198,7 +198,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     )
     await open('overview')
     await section('Alerts').getByText('TargetDown').waitFor()
-    expect(await section('Alerts').locator('.state.good').count()).toBe(count)
+    expect(await section('Alerts').locator('[data-state=good]').count()).toBe(count)
   })
 
   it('lists sites, and does not count a dead one as up', async () => {
@@ -321,12 +321,11 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   async function expectNoFailures(url, ...hidden) {
     await page.goto(`${url}/targets`)
     await loaded()
-    await click('More')
-    const links = await page.locator('nav a:not(.count)').evaluateAll((all) => all.map((one) => one.getAttribute('href')))
+    const links = await page.locator('nav a:not([data-state])').evaluateAll((all) => all.map((one) => one.getAttribute('href')))
     for (const link of [...links, ...hidden]) {
       await page.goto(`${url}/${link}`)
       await loaded()
-      expect.soft(await page.locator('[role=alert], .outage, .count.off').allInnerTexts(), link).toEqual([])
+      expect.soft(await page.locator('[role=alert], [data-outage], nav [data-state=off]').allInnerTexts(), link).toEqual([])
     }
     await click('Go to')
     await settled()

@@ -57,6 +57,8 @@ it('the dependencies in package.json are the packages that the program imports, 
   const imported = program.flatMap(({ text }) =>
     Array.from(text.matchAll(/^(?:import|export|\}) .*?from '((?:@[\w-]+\/)?[a-z][\w-]*)(?:\/[^']*)?'/gm), ([, name]) => name!),
   )
+  const styles = readFileSync(join(root, 'src/ui/design/base.css'), 'utf8')
+  imported.push(...Array.from(styles.matchAll(/^@import '(@[\w-]+\/[\w-]+)/gm), ([, name]) => name!))
   expect(new Set(Object.keys(dependencies!))).toEqual(new Set(imported))
   expect(new Set(rows)).toEqual(new Set(Object.keys(dependencies!)))
   expect(manifest.devDependencies).toMatchObject(dependencies)

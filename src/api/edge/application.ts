@@ -11,7 +11,7 @@ export interface AssetsBackend {
 
 /** Forbids resources of other servers, and prevents scraped text from being executed. */
 const policy =
-  "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'self'; frame-ancestors 'self'"
+  "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'self'; frame-ancestors 'self'"
 
 /** Files that browsers request with these paths. */
 export const wellKnownFiles = ['/favicon.svg', '/favicon.ico', '/manifest.json']

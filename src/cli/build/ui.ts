@@ -1,36 +1,13 @@
 // Builds the web application in dist/ui: files with hashes in their names, each also in a compressed form, and the page that loads them.
-import { createHash } from 'node:crypto'
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { rolldown, type Plugin } from 'rolldown'
+import { rolldown } from 'rolldown'
 import { viteDynamicImportVarsPlugin, viteImportGlobPlugin } from 'rolldown/experimental'
+import { componentStyles, globalStyles, hashedName } from './styles.ts'
 
 /** Files that browsers request with these names. */
 const icons = ['favicon.svg', 'favicon.ico', 'manifest.json']
-
-/** Removes comments and layout from a formatted style sheet. Its strings must contain no punctuation. */
-const shortened = (css: string): string =>
-  css
-    .replace(/\/\*[^]*?\*\//g, '')
-    .replace(/\s+/g, ' ')
-    .replace(/ ?([{};]) ?/g, '$1')
-    .replace(/([:,]) /g, '$1')
-    .replaceAll(';}', '}')
-
-/** A style sheet that a module imports is loaded with that module, so it adds nothing to the first load of other pages. */
-const importedStyles: Plugin = {
-  name: 'imported-styles',
-  load(id) {
-    if (!id.endsWith('.css')) return null
-    const text = JSON.stringify(shortened(readFileSync(id, 'utf8')))
-    return {
-      code: `const sheet = new CSSStyleSheet(); sheet.replaceSync(${text}); document.adoptedStyleSheets.push(sheet)`,
-      moduleType: 'js',
-    }
-  },
-}
 
 export async function buildUi(sources: string, target: string): Promise<void> {
   const assets = join(target, 'assets')
@@ -39,8 +16,10 @@ export async function buildUi(sources: string, target: string): Promise<void> {
     input: join(sources, 'ui/main.tsx'),
     platform: 'browser',
     // pages are loaded by their names
-    plugins: [viteDynamicImportVarsPlugin(), viteImportGlobPlugin(), importedStyles],
+    plugins: [viteDynamicImportVarsPlugin(), viteImportGlobPlugin(), componentStyles()],
     logLevel: 'warn',
+    // Of the icon library's thousands of files, only those in use are read
+    experimental: { lazyBarrel: true },
   })
   const { output } = await built.write({
     dir: assets,
@@ -49,16 +28,17 @@ export async function buildUi(sources: string, target: string): Promise<void> {
     chunkFileNames: '[name]-[hash].js',
     // The modules that every page loads compress better in one file
     codeSplitting: { groups: [{ name: 'shared', tags: ['$initial'] }] },
-    comments: { legal: true, annotation: false, jsdoc: false },
+    // THIRD-PARTY-LICENSES has the notices, which every icon would repeat
+    comments: { legal: false, annotation: false, jsdoc: false },
     minify: true,
   })
   await built.close()
-  const plotStyle = createRequire(import.meta.url).resolve('uplot/dist/uPlot.min.css')
-  // Graphs have their own titles and legends
-  const plotRules = readFileSync(plotStyle, 'utf8').replace(/\.u-(title|legend|inline|series)[^}]*\}/g, '')
-  const style = shortened(plotRules + readFileSync(join(sources, 'ui/style.css'), 'utf8'))
-  const styleName = `style-${createHash('sha256').update(style).digest('hex').slice(0, 8)}.css`
-  writeFileSync(join(assets, styleName), style)
+  const { css, fonts } = await globalStyles(join(sources, 'ui/design/base.css'))
+  const styleName = hashedName('style.css', css)
+  for (const [name, content] of [[styleName, css] as const, ...fonts]) writeFileSync(join(assets, name), content)
+  // The browser would otherwise find the typeface only when it lays out the first text
+  const font = [...fonts.keys()].find((name) => name.startsWith('geist-latin-wght'))!
+  copyFileSync(join(sources, 'ui/style.css'), join(assets, 'zz-old.css')) // OLD
   // Compresses as strongly as possible, which would take too long while a user waits
   for (const name of [styleName, ...output.map(({ fileName }) => fileName)])
     writeFileSync(join(assets, `${name}.gz`), gzipSync(readFileSync(join(assets, name)), { level: 9 }))
@@ -66,7 +46,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   // Addresses are relative. So pages work behind any prefix or proxy, as long as they are one level below the root
   for (const name of icons) copyFileSync(join(sources, 'ui/icons', name), join(target, name))
   const page = (serves: string): string =>
-    `<!doctype html><html lang="en" data-serves="${serves}"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Promhive</title><link rel="icon" href="favicon.svg"><link rel="stylesheet" href="assets/${styleName}"><script type="module" src="assets/${main}"></script></head><body></body></html>\n`
+    `<!doctype html><html lang="en" data-serves="${serves}"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Promhive</title><link rel="icon" href="favicon.svg"><link rel="preload" href="assets/${font}" as="font" crossorigin><link rel="stylesheet" href="assets/zz-old.css"><link rel="stylesheet" href="assets/${styleName}"><script type="module" src="assets/${main}"></script></head><body></body></html>\n`
   writeFileSync(join(target, 'index.html'), page('prometheus'))
   writeFileSync(join(target, 'alertmanager.html'), page('alertmanager'))
 }

@@ -7,7 +7,8 @@ import { readTime, timeText } from '../text.ts'
 import type { Shown } from './queries.ts'
 import { timeOf } from '../time/times.ts'
 import { allValue, shownText, valuesOf, type Held } from './variables/variables.ts'
-import { Button, Choice } from '../parts/elements.tsx'
+import { Button } from '../design/button.tsx'
+import { Choice } from '../design/choices.tsx'
 
 const ranges = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '30d', '90d']
 const refreshes = ['', '5s', '10s', '30s', '1m', '5m', '15m', '30m', '1h']

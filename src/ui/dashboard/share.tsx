@@ -1,7 +1,7 @@
 // Links that show others what this user sees.
 import { useState } from 'preact/hooks'
 import { copyText } from '../browser/copy.ts'
-import { Button } from '../parts/elements.tsx'
+import { Button } from '../design/button.tsx'
 import type { Shown } from './queries.ts'
 import type { Held } from './variables/variables.ts'
 

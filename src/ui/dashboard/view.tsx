@@ -5,7 +5,7 @@ import type { AnnotationData, DashboardData } from '../../../protocols/http/dash
 import { go } from '../navigation/address.ts'
 import { nowMs, whileVisible, useNow } from '../server/clock.ts'
 import { useOutage } from '../server/outage.ts'
-import { Problem } from '../parts/elements.tsx'
+import { Problem } from '../design/notice.tsx'
 import { zoneNamed, clockText } from '../text.ts'
 import { MarksControl, TimeControls, VariableControl } from './controls.tsx'
 import { useDisplayMode } from './display-mode.ts'
@@ -85,7 +85,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const zone = parameters.get('timezone') ?? ''
   return (
     <>
-      <div class="pinned dashboard-top">
+      <div class="pinned dashboard-top" data-full-width data-undimmed>
         {mode !== 'solo' && (
           <div class="bar dashboard-bar">
             <span class="dashboard-title">

@@ -1,7 +1,10 @@
 // A table of any length, which renders only the visible rows.
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { Button } from '../parts/elements.tsx'
+import { ChevronDown, ChevronUp } from 'lucide'
+import { classes } from './classes.ts'
+import { Icon } from './icon.tsx'
+import styles from './long-table.module.css'
 
 const around = 10
 /** On narrower screens, columns marked `isExtra` are hidden, and long texts are wrapped. */
@@ -40,8 +43,13 @@ export function LongTable<T>({ rows, columns: all, label }: TableProps<T>) {
   const to = isFew ? rows.length : Math.min(rows.length, first + Math.ceil(height / rowPx) + around)
   const template = { gridTemplateColumns: columns.map(({ width }) => width).join(' ') }
   return (
-    <div class={`long-table ${isFew ? 'few' : isNarrow ? 'narrow' : ''}`} role="table" aria-label={label} aria-rowcount={rows.length}>
-      <div class="row head" role="row" style={template}>
+    <div
+      class={classes(styles.table, isFew ? styles.few : isNarrow && styles.narrow)}
+      role="table"
+      aria-label={label}
+      aria-rowcount={rows.length}
+    >
+      <div class={classes(styles.row, styles.head)} role="row" style={template}>
         {columns.map(({ name, isNumber, order = '', sort }) => (
           <span
             key={name}
@@ -52,17 +60,17 @@ export function LongTable<T>({ rows, columns: all, label }: TableProps<T>) {
             {sort === undefined ? (
               name
             ) : (
-              <Button onClick={sort}>
+              <button type="button" onClick={sort}>
                 {name}
-                {order === '' ? '' : order === 'up' ? ' ▴' : ' ▾'}
-              </Button>
+                {order !== '' && <Icon of={order === 'up' ? ChevronUp : ChevronDown} />}
+              </button>
             )}
           </span>
         ))}
       </div>
       <div
         ref={box}
-        class="rows"
+        class={styles.rows}
         role="rowgroup"
         tabIndex={0}
         style={isFew ? { maxHeight: `${heightMax}px` } : { height: `${height}px` }}
@@ -70,7 +78,7 @@ export function LongTable<T>({ rows, columns: all, label }: TableProps<T>) {
       >
         <div style={isFew ? {} : { height: `${rows.length * rowPx}px`, paddingTop: `${from * rowPx}px`, boxSizing: 'border-box' }}>
           {rows.slice(from, to).map((row, i) => (
-            <div key={from + i} class="row" role="row" aria-rowindex={from + i + 1} style={template}>
+            <div key={from + i} class={styles.row} role="row" aria-rowindex={from + i + 1} style={template}>
               {columns.map(({ name, show, isNumber }) => (
                 <span key={name} role="cell" class={isNumber === true ? 'number' : ''}>
                   {show(row)}

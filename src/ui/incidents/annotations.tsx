@@ -1,6 +1,7 @@
 // The annotations of an alert. Web addresses in them are links, and everything else is text.
 import { Fragment } from 'preact'
-import { Long, WebLink } from '../parts/elements.tsx'
+import { Long } from '../design/labels.tsx'
+import { WebLink } from '../design/web-link.tsx'
 import { shortened, type LabelSet } from '../text.ts'
 import { splitAtLinks } from './links-in-text.ts'
 import './incidents.css'

@@ -3,7 +3,9 @@ import { eventText, type TimelineRow } from '../../../protocols/http/incident-te
 import type { Incident, IncidentEvent } from '../../../protocols/http/incidents.ts'
 import { useState } from 'preact/hooks'
 import { integrationText } from '../parts/decisions.tsx'
-import { Button, Long, State } from '../parts/elements.tsx'
+import { Button } from '../design/button.tsx'
+import { Long } from '../design/labels.tsx'
+import { State } from '../design/state.tsx'
 import { exactClock, formatWith } from './incident-text.ts'
 import './incidents.css'
 
@@ -53,7 +55,7 @@ export function EventList({ events, dayMs, shownMax = Infinity }: Props) {
         ))}
       </ol>
       {events.length > shownMax && (
-        <Button class="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
+        <Button kind="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
           {isWhole ? 'Show fewer' : `Show all ${events.length}`}
         </Button>
       )}

@@ -1,6 +1,7 @@
 // A list of incidents, each with its state, time, length and who knew about it.
 import type { ListedIncident } from '../../../protocols/http/incidents.ts'
-import { Labels, State } from '../parts/elements.tsx'
+import { Labels } from '../design/labels.tsx'
+import { State } from '../design/state.tsx'
 import { shortened } from '../text.ts'
 import { exactClock, incidentLink, lengthOf, stateOf } from './incident-text.ts'
 import './incidents.css'

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { nightHours, shortIncidentMs, type IncidentSummary } from '../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import { draftOfRule } from '../pages/parts/draft-rule.ts'
-import { Button } from '../parts/elements.tsx'
+import { Button } from '../design/button.tsx'
 import { useApi } from '../server/load.ts'
 import { countText, durationText } from '../text.ts'
 import { zoneName } from './incident-text.ts'
@@ -43,7 +43,7 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
             <th>Rule</th>
             {columns.map(([name, title]) => (
               <th key={name} aria-sort={name === by ? 'descending' : undefined}>
-                <Button class="link" onClick={() => setOrder(name)}>
+                <Button kind="link" onClick={() => setOrder(name)}>
                   {title}
                 </Button>
               </th>
@@ -73,7 +73,7 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
       </table>
       <p class="quiet">
         {count > fewRules && (
-          <Button class="link" aria-expanded={isLong} onClick={() => setLong(!isLong)}>
+          <Button kind="link" aria-expanded={isLong} onClick={() => setLong(!isLong)}>
             {isLong ? 'Show fewer' : count > manyRules ? `Show ${manyRules} of ${countText(count)} rules` : `Show all ${count} rules`}
           </Button>
         )}{' '}

@@ -1,6 +1,6 @@
 // /account: who the server takes the user for, and where the user's rights come from.
 import { caller } from '../server/caller.ts'
-import { Facts } from '../parts/elements.tsx'
+import { Table } from '../design/table.tsx'
 
 export default function AccountPage() {
   if (caller === null) return <p class="empty">This server has no access file, so everybody may do everything.</p>
@@ -15,7 +15,7 @@ export default function AccountPage() {
       {grants.length === 0 ? (
         <p>No grant of the access file has this name or one of these groups.</p>
       ) : (
-        <Facts columns={['Through', 'Rights', 'Tenants']}>
+        <Table columns={['Through', 'Rights', 'Tenants']}>
           {grants.map(({ through, rights, tenants }, i) => (
             <tr key={i}>
               <td>{through}</td>
@@ -23,19 +23,19 @@ export default function AccountPage() {
               <td>{tenants?.join(', ') ?? 'all'}</td>
             </tr>
           ))}
-        </Facts>
+        </Table>
       )}
       {claims !== undefined && (
         <>
           <h2>Claims of the provider</h2>
-          <Facts columns={['Claim', 'Value']}>
+          <Table columns={['Claim', 'Value']}>
             {Object.entries(claims).map(([claim, value]) => (
               <tr key={claim}>
                 <td>{claim}</td>
                 <td>{value}</td>
               </tr>
             ))}
-          </Facts>
+          </Table>
         </>
       )}
     </>

@@ -1,7 +1,7 @@
 // /status of an Alertmanager: its version, its peers and its configuration.
 import { isTenant } from '../server/caller.ts'
 import { useApi } from '../server/load.ts'
-import { State } from '../parts/elements.tsx'
+import { State } from '../design/state.tsx'
 import { agoText } from '../text.ts'
 
 type Status = Readonly<{

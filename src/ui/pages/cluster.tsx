@@ -3,7 +3,9 @@ import { natsFullText, type ClusterNodeStatus, type ClusterStatus, type ReplicaS
 import { largest } from '../graphs/extremes.ts'
 import { isHive, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { Facts, Problem, State } from '../parts/elements.tsx'
+import { Table } from '../design/table.tsx'
+import { Problem } from '../design/notice.tsx'
+import { State } from '../design/state.tsx'
 import { bytesText, countText, durationText, sentence } from '../text.ts'
 
 /** A smaller number of waiting records is normal. */
@@ -78,7 +80,7 @@ export default function ClusterPage() {
 
 function Nodes({ nodes, copies: replicas }: { nodes: readonly ClusterNodeStatus[]; copies: readonly ReplicaStatus[] }) {
   return (
-    <Facts columns={['Node', 'State', '#Shards', '#Behind the log', '#Share of the work', 'Zone', 'Address']}>
+    <Table columns={['Node', 'State', '#Shards', '#Behind the log', '#Share of the work', 'Zone', 'Address']}>
       {nodes.map((node) => (
         <tr key={node.number}>
           <td>
@@ -101,7 +103,7 @@ function Nodes({ nodes, copies: replicas }: { nodes: readonly ClusterNodeStatus[
           <td>{node.address}</td>
         </tr>
       ))}
-    </Facts>
+    </Table>
   )
 }
 
@@ -148,7 +150,7 @@ function Moves({ status, copies: replicas }: { status: ClusterStatus; copies: re
 function Shards({ status, copies: replicas }: { status: ClusterStatus; copies: readonly ReplicaStatus[] }) {
   const nodes = status.nodes.filter(({ state }) => state !== 'left')
   return (
-    <Facts columns={['#Shard', ...nodes.map(({ name }) => name)]} variant="shards">
+    <Table columns={['#Shard', ...nodes.map(({ name }) => name)]}>
       {status.shards.map(({ ready, copying }, shard) => (
         <tr key={shard}>
           <th class="number">{shard}</th>
@@ -176,6 +178,6 @@ function Shards({ status, copies: replicas }: { status: ClusterStatus; copies: r
           })}
         </tr>
       ))}
-    </Facts>
+    </Table>
   )
 }

@@ -9,7 +9,8 @@ import { Dashboard, shownTime } from '../dashboard/view.tsx'
 import { editsDashboards, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
-import { Button, Problem } from '../parts/elements.tsx'
+import { Button } from '../design/button.tsx'
+import { Problem } from '../design/notice.tsx'
 
 /** An unchanged dashboard costs a response with status 304. */
 const pollEveryMs = 10_000

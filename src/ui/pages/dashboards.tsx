@@ -5,8 +5,9 @@ import { useChoices, useParameter } from '../navigation/address.ts'
 import { editsDashboards, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
-import { Button, Chips, Filter, matches } from '../parts/elements.tsx'
-import { countText } from '../text.ts'
+import { Button } from '../design/button.tsx'
+import { Chips, Filter } from '../design/choices.tsx'
+import { matches, countText } from '../text.ts'
 import { SwitchedOff } from '../parts/switched-off.tsx'
 
 const tagsMax = 20
@@ -83,7 +84,7 @@ function Create() {
   return (
     <div class="links push">
       <Button onClick={() => setWanted('ImportDashboard')}>Import</Button>
-      <Button class="main" onClick={() => setWanted('NewDashboard')}>
+      <Button kind="primary" onClick={() => setWanted('NewDashboard')}>
         New dashboard
       </Button>
       {Dialog !== undefined && <Dialog close={() => setWanted(null)} />}

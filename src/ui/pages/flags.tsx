@@ -1,8 +1,9 @@
 // /flags: the flags of this server.
 import { useParameter } from '../navigation/address.ts'
 import { useApi } from '../server/load.ts'
-import { Filter, matches } from '../parts/elements.tsx'
-import { Rows } from '../parts/rows.tsx'
+import { Filter } from '../design/choices.tsx'
+import { matches } from '../text.ts'
+import { Facts } from '../design/table.tsx'
 
 export default function FlagsPage() {
   const { answer } = useApi<Readonly<Record<string, string>>>('api/v1/status/flags')
@@ -19,9 +20,9 @@ export default function FlagsPage() {
       </div>
       {answer !== null && rows.length === 0 && <p class="empty">No flag has all these words.</p>}
       {chosen.length > 0 && <h2>Chosen for this server</h2>}
-      <Rows rows={chosen.map(([name, value]) => [`--${name}`, value])} />
+      <Facts rows={chosen.map(([name, value]) => [`--${name}`, value])} />
       {chosen.length > 0 && chosen.length < rows.length && <h2>As they come</h2>}
-      <Rows rows={rows.filter((pair) => !isChosen(pair)).map(([name, value]) => [`--${name}`, value])} />
+      <Facts rows={rows.filter((pair) => !isChosen(pair)).map(([name, value]) => [`--${name}`, value])} />
     </>
   )
 }

@@ -2,7 +2,10 @@
 import type { HistoryGroup, HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import { hasHistory, isHive, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { Facts, Labels, Problem, State } from '../parts/elements.tsx'
+import { Table } from '../design/table.tsx'
+import { Labels } from '../design/labels.tsx'
+import { Problem } from '../design/notice.tsx'
+import { State } from '../design/state.tsx'
 import { agoText, bytesText, countText, durationText, timeText } from '../text.ts'
 
 const gapsMax = 5
@@ -60,7 +63,7 @@ export default function HistoryPage() {
 
 function Groups({ groups, own }: { groups: readonly HistoryGroup[]; own: string }) {
   return (
-    <Facts columns={['Server', 'Resolution', 'From', 'To', 'Missing in between', '#Blocks', '#Size']}>
+    <Table columns={['Server', 'Resolution', 'From', 'To', 'Missing in between', '#Blocks', '#Size']}>
       {groups.map(({ labels, isOwn, resolutionMs, startMs, endMs, gaps, blocks, bytes }) => (
         <tr key={`${JSON.stringify(labels)} ${resolutionMs}`}>
           <td>
@@ -86,6 +89,6 @@ function Groups({ groups, own }: { groups: readonly HistoryGroup[]; own: string 
           <td class="number">{bytesText(bytes)}</td>
         </tr>
       ))}
-    </Facts>
+    </Table>
   )
 }

@@ -2,8 +2,10 @@
 import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
 import { useChoices, useParameter } from '../navigation/address.ts'
 import { useApi } from '../server/load.ts'
-import { Chips, Filter, matches, Problem, State } from '../parts/elements.tsx'
-import { countText } from '../text.ts'
+import { Chips, Filter } from '../design/choices.tsx'
+import { matches, countText } from '../text.ts'
+import { Problem } from '../design/notice.tsx'
+import { State } from '../design/state.tsx'
 
 type Resource = MonitorsStatus['resources'][number]
 const states = {

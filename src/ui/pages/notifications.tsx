@@ -31,10 +31,14 @@ import {
   type Known,
   type NamedSilence,
 } from '../parts/decisions.tsx'
-import { Button, Filter, Labels, matches, State, WebLink } from '../parts/elements.tsx'
+import { Button } from '../design/button.tsx'
+import { Filter } from '../design/choices.tsx'
+import { Labels } from '../design/labels.tsx'
+import { matches, agoText, commonLabels, durationText, shortened, storyLink, webLink, type LabelSet } from '../text.ts'
+import { State } from '../design/state.tsx'
+import { WebLink } from '../design/web-link.tsx'
 import { OrderButton } from '../parts/order-button.tsx'
 import { rankOf } from '../alerts/severity.ts'
-import { agoText, commonLabels, durationText, shortened, storyLink, webLink, type LabelSet } from '../text.ts'
 import { History } from './parts/notification-history.tsx'
 import { WhereTo } from './parts/notification-routes.tsx'
 
@@ -166,7 +170,7 @@ function Groups({ silences, reloadSilences, tabs }: GroupsProps) {
       {shown.length > groupsShown && (
         <p class="hint">
           {shown.length - groupsShown} more groups: filter to see them, or{' '}
-          <Button class="link" onClick={() => setGroupsShown(groupsShown + 500)}>
+          <Button kind="link" onClick={() => setGroupsShown(groupsShown + 500)}>
             show more
           </Button>
         </p>

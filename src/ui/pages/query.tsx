@@ -4,7 +4,7 @@ import { go, useAddress } from '../navigation/address.ts'
 import { largest } from '../graphs/extremes.ts'
 import { useLater } from '../navigation/later.ts'
 import { Panel, type PanelValues } from './parts/query-panel.tsx'
-import { Button } from '../parts/elements.tsx'
+import { Button } from '../design/button.tsx'
 
 /** Whether the server redirected here from a URL of Prometheus 2, which notifications contain. */
 const linkedExpr = performance.getEntriesByType('navigation').some((entry) => (entry as PerformanceNavigationTiming).redirectCount > 0)

@@ -6,7 +6,9 @@ import { messageOf } from '../server/api.ts'
 import { exchange } from '../server/changes.ts'
 import { tenantHeader, tenantsWith } from '../server/caller.ts'
 import { draft, keepDraft } from '../browser/drafts.ts'
-import { Button, Choice, Problem } from '../parts/elements.tsx'
+import { Button } from '../design/button.tsx'
+import { Choice } from '../design/choices.tsx'
+import { Problem } from '../design/notice.tsx'
 import { Sure } from '../parts/sure.tsx'
 import { timeText } from '../text.ts'
 import { exampleParts, RoutesFields } from './parts/routes-fields.tsx'
@@ -78,7 +80,7 @@ function Editor({ tenant }: { tenant: string }) {
       <Problem text={saved.problems.join('; ')} />
       <RoutesFields parts={parts} isReadOnly={isBusy} problem={outcome.problem ?? ''} change={(next) => edit({ parts: next, version })} />
       <p class="bar">
-        <Button class="main" disabled={isBusy} onClick={() => run(() => change('POST'), 'Saved.')}>
+        <Button kind="primary" disabled={isBusy} onClick={() => run(() => change('POST'), 'Saved.')}>
           Save
         </Button>
         <Button disabled={isBusy || edited === null} onClick={() => run(reset)}>

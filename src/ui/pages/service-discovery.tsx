@@ -3,9 +3,12 @@ import { useState } from 'preact/hooks'
 import type { DiscoveredCounts, TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
 import { useChoices, useParameter } from '../navigation/address.ts'
 import { useApi } from '../server/load.ts'
-import { Button, Chips, Filter, Labels, matches, State } from '../parts/elements.tsx'
+import { Button } from '../design/button.tsx'
+import { Chips, Filter } from '../design/choices.tsx'
+import { Labels } from '../design/labels.tsx'
+import { matches, countText, type LabelSet } from '../text.ts'
+import { State } from '../design/state.tsx'
 import { type Trouble, Troubles } from '../parts/troubles.tsx'
-import { countText, type LabelSet } from '../text.ts'
 
 type Active = Readonly<{ labels: LabelSet; discoveredLabels: LabelSet }>
 

@@ -9,8 +9,11 @@ import { nowMs } from '../server/clock.ts'
 import { useApi } from '../server/load.ts'
 import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
 import { matchersText } from '../alerts/matchers.ts'
-import { Button, Chips, Filter, matches, Problem, State, stateChips } from '../parts/elements.tsx'
-import { agoText, durationText, timeText } from '../text.ts'
+import { Button } from '../design/button.tsx'
+import { Chips, Filter, stateChips } from '../design/choices.tsx'
+import { matches, agoText, durationText, timeText } from '../text.ts'
+import { Problem } from '../design/notice.tsx'
+import { State } from '../design/state.tsx'
 import { SilenceForm, type Draft } from './parts/silence-form.tsx'
 
 export type Silence = Draft & Readonly<{ id: string; status: Readonly<{ state: 'active' | 'pending' | 'expired' }> }>
@@ -150,7 +153,7 @@ function OneSilence({ silence, muted, expire }: { silence: Silence; muted: numbe
           <a href={`silences?${new URLSearchParams({ new: '1', id }).toString()}`}>{now === 'expired' ? 'Set again' : 'Edit'}</a>
         )}
         {now !== 'expired' && may('silence') && (
-          <Button class="link" onClick={expire}>
+          <Button kind="link" onClick={expire}>
             End now
           </Button>
         )}

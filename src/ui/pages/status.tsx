@@ -7,8 +7,10 @@ import { sendChange } from '../server/changes.ts'
 import { may } from '../server/caller.ts'
 import { useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { Button, Problem, State } from '../parts/elements.tsx'
-import { Rows } from '../parts/rows.tsx'
+import { Button } from '../design/button.tsx'
+import { Problem } from '../design/notice.tsx'
+import { State } from '../design/state.tsx'
+import { Facts } from '../design/table.tsx'
 import { agoText, clockText, durationText, queryLink, timeText } from '../text.ts'
 import { MemoryBudget } from '../parts/limits.tsx'
 
@@ -30,7 +32,7 @@ export default function StatusPage() {
             </State>{' '}
             {info.corruptionCount > 0 && <State of="bad">{info.corruptionCount} files of the log were damaged.</State>}
           </p>
-          <Rows
+          <Facts
             rows={[
               ['Started', `${agoText(info.startTime)}, ${timeText(Date.parse(info.startTime))}`],
               ['Machine', info.hostname],

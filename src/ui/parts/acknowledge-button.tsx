@@ -9,7 +9,8 @@ import { may } from '../server/caller.ts'
 import { sendChange } from '../server/changes.ts'
 import { setsSilences, useFlags } from '../server/flags.ts'
 import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
-import { Button, Problem } from './elements.tsx'
+import { Button } from '../design/button.tsx'
+import { Problem } from '../design/notice.tsx'
 
 type Props = Readonly<{
   /** As the Alertmanager has it, with external labels. */
@@ -35,11 +36,11 @@ export function AcknowledgeButton({ alert, isAcknowledged, changed }: Props) {
   return (
     <>
       {isAcknowledged ? (
-        <Button class="link" title="Ends the acknowledgement, so that repeats resume" onClick={withdraw}>
+        <Button kind="link" title="Ends the acknowledgement, so that repeats resume" onClick={withdraw}>
           Withdraw
         </Button>
       ) : (
-        <Button class="link" onClick={() => setChosen(alert)}>
+        <Button kind="link" onClick={() => setChosen(alert)}>
           Acknowledge
         </Button>
       )}

@@ -7,7 +7,9 @@ import { messageOf } from '../server/api.ts'
 import { caller } from '../server/caller.ts'
 import { sendChange } from '../server/changes.ts'
 import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
-import { Button, Labels, Problem } from './elements.tsx'
+import { Button } from '../design/button.tsx'
+import { Labels } from '../design/labels.tsx'
+import { Problem } from '../design/notice.tsx'
 
 type Props = Readonly<{ alert: Pick<SentAlert, 'fingerprint' | 'labels' | 'startsAt'>; changed: () => void; close: () => void }>
 

@@ -2,6 +2,9 @@
 // and cells.
 import uPlot from 'uplot'
 import { chosenZone, timeText } from '../text.ts'
+import 'uplot/dist/uPlot.min.css'
+
+export const axisFont = '11px "Geist Variable", system-ui, sans-serif'
 
 /** Shows times in the chosen zone. */
 export function inChosenZone(): Pick<uPlot.Options, 'tzDate'> {
@@ -42,7 +45,11 @@ export function fitted(plot: uPlot, box: HTMLElement, heightOf = (): number => p
     if (width !== plot.width || Math.abs(height - plot.height) > 1) plot.setSize({ width, height })
   })
   watch.observe(box)
+  // Unlike text on the page, text on a canvas is not drawn again when its typeface arrives
+  const redraw = (): void => plot.redraw(false, true)
+  document.fonts.addEventListener('loadingdone', redraw)
   return () => {
+    document.fonts.removeEventListener('loadingdone', redraw)
     watch.disconnect()
     plot.destroy()
   }

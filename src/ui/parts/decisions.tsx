@@ -3,7 +3,7 @@ import { parseAcknowledgementComment } from '../../../protocols/http/acknowledge
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { deadReceivers, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { clockText, countText, seriesText, sinceText } from '../text.ts'
-import { State } from './elements.tsx'
+import { State } from '../design/state.tsx'
 
 export type NamedSilence = Readonly<{ id: string; comment: string; createdBy: string; endsAt: string }>
 

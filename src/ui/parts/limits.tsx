@@ -2,7 +2,9 @@
 import type { LimitsResponse, LimitUse, TenantLimitsResponse } from '../../../protocols/http/limit-responses.ts'
 import { useApi } from '../server/load.ts'
 import { agoText, bytesText, countText, durationText, quoted } from '../text.ts'
-import { Facts, Long, State } from './elements.tsx'
+import { Table } from '../design/table.tsx'
+import { Long } from '../design/labels.tsx'
+import { State } from '../design/state.tsx'
 import { ScopeLink } from './scope-link.tsx'
 
 const useLimits = (): LimitsResponse | undefined => useApi<LimitsResponse>('api/promhive/limits', {}, 5_000).answer?.data
@@ -27,7 +29,7 @@ export function MemoryBudget() {
   return (
     <>
       <h2>Memory budget: {bytesText(memory.limitBytes)}</h2>
-      <Facts columns={['Part', '#Share', '#In use', 'Full']} variant="">
+      <Table columns={['Part', '#Share', '#In use', 'Full']}>
         {parts.map(([name, bytes, usedBytes]) => (
           <tr key={name}>
             <td>{name}</td>
@@ -36,7 +38,7 @@ export function MemoryBudget() {
             <td>{usedBytes !== undefined && <Share what={name} used={usedBytes} of={bytes} />}</td>
           </tr>
         ))}
-      </Facts>
+      </Table>
       <p class="hint">
         With what they borrow from the head, queries may use {bytesText(queries.limitBytes)} now. Waiting for memory:{' '}
         {countText(queries.waiting)}. Refused since the start: {countText(queries.refusals)}.{' '}
@@ -64,7 +66,7 @@ export function SeriesLimits() {
           {metric !== '' && <ScopeLink to={{ job: by === 'job' ? value : '', metric, label: '' }}>Show {metric}</ScopeLink>}
         </p>
       ))}
-      <Facts columns={['Limit of', '#Series', '#Limit', 'Full']} variant="">
+      <Table columns={['Limit of', '#Series', '#Limit', 'Full']}>
         {limits.slice(0, limitsShown).map((one) => (
           <tr key={nameOf(one)}>
             <td>
@@ -77,7 +79,7 @@ export function SeriesLimits() {
             </td>
           </tr>
         ))}
-      </Facts>
+      </Table>
       <p class="hint">
         {limits.length > limitsShown && `These are the ${limitsShown} fullest. `}A limit refuses only new series. Lowering it removes none.
       </p>
@@ -91,7 +93,7 @@ export function TenantLimits() {
   return (
     <section>
       <h2>Limits of rules and queries</h2>
-      <Facts columns={['Tenant', '#Rules', '#Limit of rules', '#Shortest interval', '#Concurrent queries']} variant="">
+      <Table columns={['Tenant', '#Rules', '#Limit of rules', '#Shortest interval', '#Concurrent queries']}>
         {tenants.map(({ tenant, rules, rulesMax, ruleIntervalMsMin, queriesMax }) => (
           <tr key={tenant}>
             <td>{tenant}</td>
@@ -101,7 +103,7 @@ export function TenantLimits() {
             <td class="number">{limitText(queriesMax)}</td>
           </tr>
         ))}
-      </Facts>
+      </Table>
     </section>
   )
 }

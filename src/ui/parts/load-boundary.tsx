@@ -4,8 +4,11 @@ import { useCallback, useState } from 'preact/hooks'
 import { smallest } from '../graphs/extremes.ts'
 import { LoadReports, type Loaded } from '../server/load.ts'
 import { useOutage } from '../server/outage.ts'
-import { Button } from './elements.tsx'
+import { Button } from '../design/button.tsx'
 import { clockText, sentence } from '../text.ts'
+import { classes } from '../design/classes.ts'
+import { Notice } from '../design/notice.tsx'
+import styles from './load-boundary.module.css'
 
 /** `of` is data that was loaded further up. */
 type Props = Readonly<{ of?: readonly Loaded<unknown>[]; children?: ComponentChildren }>
@@ -31,27 +34,25 @@ function Marks({ all }: { all: readonly Loaded<unknown>[] }) {
   const outage = useOutage()
   const failed = all.filter(({ problem }) => problem !== '')
   const times = all.flatMap((one) => (one.state === 'outdated' ? [one.atMs] : []))
-  const outdated = times.length > 0 ? 'outdated' : ''
+  const outdated = times.length > 0 ? styles.outdated : undefined
   // Requests report the same gap with slightly different times
   const warnings = new Map(all.flatMap(({ gaps }) => gaps.map((text) => [text.replace(/\S+\dZ/g, ''), text])))
   const title = outdated ? `Outdated: data of ${clockText(smallest(times))}.` : 'Data is missing.'
   return (
     <>
       {[...warnings.values()].map((text) => (
-        <p key={text} class="notice name">
-          Warning: {text}
-        </p>
+        <Notice key={text}>Warning: {text}</Notice>
       ))}
       {failed.length > 0 ? (
-        <p class={`problem ${outdated}`} role="alert">
+        <Notice kind="bad" class={outdated}>
           {/* During an outage, the banner at the top has the cause */}
           <b>{title}</b> {outage === '' && [...new Set(failed.map(({ problem }) => sentence(problem)))].slice(0, 3).join(' ')}{' '}
-          <Button class="link" onClick={() => failed.forEach(({ again }) => again())}>
+          <Button kind="link" onClick={() => failed.forEach(({ again }) => again())}>
             Try again
           </Button>
-        </p>
+        </Notice>
       ) : (
-        all.some(({ state }) => state !== 'current') && <p class={`hint late loading ${outdated}`}>Loading …</p>
+        all.some(({ state }) => state !== 'current') && <p class={classes('hint late', styles.loading, outdated)}>Loading …</p>
       )}
     </>
   )
@@ -66,4 +67,6 @@ export const Section = ({ title, ...props }: Props & Readonly<{ title: string }>
 )
 
 /** Marks what follows as belonging to the user's previous input. */
-export const Previous = ({ what }: { what: string }) => <p class="notice late outdated">Still showing the previous {what}.</p>
+export const Previous = ({ what }: { what: string }) => (
+  <Notice class={classes('late', styles.outdated)}>Still showing the previous {what}.</Notice>
+)

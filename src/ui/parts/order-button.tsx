@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks'
 import { messageOf } from '../server/api.ts'
 import { sendChange } from '../server/changes.ts'
 import { clockText } from '../text.ts'
-import { Button } from './elements.tsx'
+import { Button } from '../design/button.tsx'
 
 type Props = Readonly<{ name: string; path: string; parameters: Readonly<Record<string, string>>; done: () => void }>
 

@@ -1,8 +1,10 @@
 // Saves the present query under a name, opens saved ones, and exports or imports them as a file.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { exportedQueries, forgetQuery, importQueries, namedQueries, nameQuery, type NamedQuery } from '../queries/named-queries.ts'
-import { countText } from '../text.ts'
-import { Button, Filter, matches, Problem } from './elements.tsx'
+import { countText, matches } from '../text.ts'
+import { Button } from '../design/button.tsx'
+import { Filter } from '../design/choices.tsx'
+import { Problem } from '../design/notice.tsx'
 import { useForm } from '../browser/drafts.ts'
 
 type Props = Readonly<{ exprs: readonly string[]; open: (exprs: readonly string[]) => void; close: () => void }>
@@ -75,7 +77,7 @@ export function SavedQueries({ exprs, open, close }: Props) {
       <p class="hint" role="status">
         {remark}{' '}
         {gone !== null && (
-          <Button class="link" onClick={() => save(gone)}>
+          <Button kind="link" onClick={() => save(gone)}>
             Undo
           </Button>
         )}
@@ -96,7 +98,7 @@ export function SavedQueries({ exprs, open, close }: Props) {
             </Button>
             <code class="name quiet">{one.exprs.join('\n').slice(0, 300)}</code>
             <Button
-              class="plain"
+              kind="plain"
               aria-label={`Delete ${one.name}`}
               onClick={() => {
                 forgetQuery(one.name)

@@ -1,7 +1,7 @@
 // Asks before something is deleted for good.
 import type { ComponentChildren } from 'preact'
-import { useEffect, useRef } from 'preact/hooks'
-import { Button } from './elements.tsx'
+import { Button } from '../design/button.tsx'
+import { Dialog, DialogActions } from '../design/dialog.tsx'
 
 type Props = Readonly<{
   children: ComponentChildren
@@ -12,24 +12,16 @@ type Props = Readonly<{
 }>
 
 export function Sure({ children, action, act, close }: Props) {
-  const dialog = useRef<HTMLDialogElement>(null)
-  useEffect(() => dialog.current?.showModal(), [])
   return (
-    <dialog ref={dialog} aria-label={action} onClose={close}>
+    <Dialog title={action} close={close}>
       <p class="name">{children}</p>
-      <p class="bar">
+      <DialogActions>
         {/* the first button gets the focus */}
-        <Button onClick={() => dialog.current?.close()}>Cancel</Button>
-        <Button
-          class="main"
-          onClick={() => {
-            act()
-            dialog.current?.close()
-          }}
-        >
+        <Button onClick={close}>Cancel</Button>
+        <Button kind="danger" onClick={() => (act(), close())}>
           {action}
         </Button>
-      </p>
-    </dialog>
+      </DialogActions>
+    </Dialog>
   )
 }

@@ -1,7 +1,7 @@
 // Lets a member of several tenants choose the one that something new belongs to.
 import type { Right } from '../../../protocols/http/caller.ts'
 import { tenantsWith } from '../server/caller.ts'
-import { Choice } from './elements.tsx'
+import { Choice } from '../design/choices.tsx'
 
 /** '' if the right is not restricted to tenants. */
 export const firstTenant = (right: Right): string => tenantsWith(right)?.[0] ?? ''

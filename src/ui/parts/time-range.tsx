@@ -2,7 +2,7 @@
 import { nowMs } from '../server/clock.ts'
 import { densities, resolutionText, typedResolution, type Resolution } from '../graphs/resolution.ts'
 import { readDuration, readTime, timeText } from '../text.ts'
-import { Button } from './elements.tsx'
+import { Button } from '../design/button.tsx'
 
 const ranges = ['15m', '1h', '6h', '1d', '1w']
 

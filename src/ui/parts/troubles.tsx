@@ -1,7 +1,7 @@
 // Sections of service discovery that fail.
 import type { DiscoveryTroublesData } from '../../../protocols/http/prometheus-responses.ts'
 import { agoText } from '../text.ts'
-import { State } from './elements.tsx'
+import { State } from '../design/state.tsx'
 
 export type Trouble = DiscoveryTroublesData[number]
 

@@ -4,7 +4,7 @@ import type { DashboardEdit } from '../../../../protocols/http/dashboard-edits.t
 import type { DashboardList } from '../../../../protocols/http/dashboards.ts'
 import { goTo } from '../../navigation/address.ts'
 import { useApi } from '../../server/load.ts'
-import { Choice } from '../../parts/elements.tsx'
+import { Choice } from '../../design/choices.tsx'
 import { remember, remembered } from '../../browser/remembered.ts'
 import { useUnit } from '../../graphs/use-unit.ts'
 import { FormDialog, KindField, TitleInput } from './fields.tsx'

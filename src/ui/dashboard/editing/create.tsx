@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks'
 import { tenantUid, type DashboardData } from '../../../../protocols/http/dashboards.ts'
 import { goTo } from '../../navigation/address.ts'
-import { Problem } from '../../parts/elements.tsx'
+import { Problem } from '../../design/notice.tsx'
 import { FormDialog, TitleInput } from './fields.tsx'
 import { fileText } from './file-text.ts'
 import { dashboardLink, drafted, failureKind, messageOf, save, saveAsNew, sourceOf } from './requests.ts'

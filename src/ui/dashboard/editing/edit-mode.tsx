@@ -4,7 +4,8 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { DraftData } from '../../../../protocols/http/dashboard-edits.ts'
 import { goTo } from '../../navigation/address.ts'
 import { download } from '../../browser/download.ts'
-import { Button, Problem } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { Problem } from '../../design/notice.tsx'
 import { Sure } from '../../parts/sure.tsx'
 import { arranged } from '../arrange.ts'
 import type { ToolsOf } from '../grid.tsx'
@@ -121,7 +122,7 @@ function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> &
         {children}
         <span class="links push">
           <Button onClick={() => (draft.isChanged ? setCancelling(true) : cancel())}>Cancel</Button>
-          <Button class="main" disabled={isSaving} onClick={saveMine}>
+          <Button kind="primary" disabled={isSaving} onClick={saveMine}>
             Save
           </Button>
         </span>

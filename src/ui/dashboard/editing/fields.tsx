@@ -1,7 +1,9 @@
 // The inputs of the editor's sheets and dialogs.
 import type { ComponentChildren, ComponentProps } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { Button, Choice, Problem } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { Choice } from '../../design/choices.tsx'
+import { Problem } from '../../design/notice.tsx'
 import { messageOf } from './requests.ts'
 
 type FieldProps = Readonly<{

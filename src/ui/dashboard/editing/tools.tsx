@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { gridColumns, gridHeightMax, type Place } from '../../../../protocols/http/dashboard-grid.ts'
 import { largest, smallest } from '../../graphs/extremes.ts'
-import { Button } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
 import type { Placed, Section } from '../arrange.ts'
 
 /** As in the style sheet. A line includes its gap. */

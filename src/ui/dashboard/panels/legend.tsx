@@ -5,7 +5,7 @@ import { choiceOf, Linked, type Linking } from './data-links.tsx'
 import type { Line } from './lines.ts'
 import { reduced } from '../reduce.ts'
 import { withUnit } from '../units.ts'
-import { Button } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
 
 const entriesStep = 40
 const names: Readonly<Record<string, string>> = { lastNotNull: 'last', firstNotNull: 'first', sum: 'total' }

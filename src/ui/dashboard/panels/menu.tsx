@@ -1,7 +1,7 @@
 // The items in the menu of a panel. Loaded when a menu is first opened.
 import type { PanelData } from '../../../../protocols/http/dashboards.ts'
 import { download } from '../../browser/download.ts'
-import { Button } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
 import { inputTime } from '../../parts/time-range.tsx'
 import { queryLink } from '../../text.ts'
 import { csvOf } from '../csv.ts'

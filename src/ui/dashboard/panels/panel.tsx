@@ -15,7 +15,8 @@ import type { Placed } from '../arrange.ts'
 import { useMarksOfPanel, type AnnotationMarks } from '../annotations.ts'
 import { marksFor, type PageMarks } from '../page-marks.ts'
 import { readable, type Scope } from '../variables/variables.ts'
-import { Button, Problem } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { Problem } from '../../design/notice.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
 
 type Props = Readonly<{
@@ -150,7 +151,7 @@ function Hint({ text, label }: { text: string; label: string }) {
   const [isOpen, setOpen] = useState(false)
   return (
     <span class="about">
-      <Button class="plain" aria-label={label} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)} onBlur={() => setOpen(false)}>
+      <Button kind="plain" aria-label={label} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)} onBlur={() => setOpen(false)}>
         i
       </Button>
       {isOpen && <span role="note">{text.slice(0, 2000)}</span>}
@@ -165,7 +166,7 @@ function Menu(props: MenuProps) {
   const Items = useLater(isOpen, async () => (await import('./menu.tsx')).MenuItems)
   return (
     <span ref={place} class="menu">
-      <Button class="plain" aria-expanded={isOpen} aria-label={`Menu of ${props.title || 'this panel'}`} onClick={() => setOpen(!isOpen)}>
+      <Button kind="plain" aria-expanded={isOpen} aria-label={`Menu of ${props.title || 'this panel'}`} onClick={() => setOpen(!isOpen)}>
         ⋮
       </Button>
       {isOpen && Items !== null && <Items {...props} close={close} />}

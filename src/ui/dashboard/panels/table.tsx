@@ -8,7 +8,9 @@ import type { PanelProps } from './props.ts'
 import { reduced, type Cell } from '../reduce.ts'
 import { orderOf, transformations } from '../transformations/tables.ts'
 import { usePageColors } from '../theme-colors.ts'
-import { Button, Choice, matches } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { Choice } from '../../design/choices.tsx'
+import { matches } from '../../text.ts'
 
 const rowsStep = 100
 /** Cells up to this length stay on one line. */

@@ -2,7 +2,8 @@
 import { useId, useState } from 'preact/hooks'
 import { operators, printFilter, readFilter, type Filter } from './filters.ts'
 import type { Held } from './variables.ts'
-import { Button, Choice } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { Choice } from '../../design/choices.tsx'
 import { useApi } from '../../server/load.ts'
 import { useForm } from '../../browser/drafts.ts'
 

@@ -1,7 +1,8 @@
 // The buttons at the top of the pages of an alert and of an incident.
 import { useState } from 'preact/hooks'
 import { useLater } from '../../navigation/later.ts'
-import { Button, WebLink } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { WebLink } from '../../design/web-link.tsx'
 import { may } from '../../server/caller.ts'
 import { setsSilences, useFlags } from '../../server/flags.ts'
 import { silenceLink, useAlertmanagers } from '../../server/where-alertmanagers-are.ts'
@@ -21,7 +22,7 @@ export function AlertActions({ labels, expr, runbook }: { labels: LabelSet; expr
           Silence
         </a>
       )}
-      <WebLink to={runbook} style="button">
+      <WebLink to={runbook} button={{}}>
         Runbook
       </WebLink>
       {expr !== undefined && (

@@ -13,7 +13,8 @@ import { isReliable, useApi } from '../../server/load.ts'
 import { equalMatchers, matcherText } from '../../alerts/matchers.ts'
 import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
 import { DecisionList, quietText } from '../../parts/decisions.tsx'
-import { Button, State } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { State } from '../../design/state.tsx'
 import { durationText, type LabelSet } from '../../text.ts'
 import { useAlertmanagers } from '../../server/where-alertmanagers-are.ts'
 
@@ -82,7 +83,7 @@ export function AlertNotifications({ labels, isFiring, incidentId }: Props) {
       )}
       {list}
       {decisions.length > 0 && (
-        <Button class="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
+        <Button kind="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
           All decisions of the Alertmanager
         </Button>
       )}

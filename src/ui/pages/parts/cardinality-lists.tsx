@@ -1,6 +1,7 @@
 // The lists of the cardinality page, whose rows lead to a narrower scope.
 import type { ComponentChildren } from 'preact'
-import { Facts, Long, MetricName } from '../../parts/elements.tsx'
+import { Table } from '../../design/table.tsx'
+import { Long, MetricName } from '../../design/labels.tsx'
 import { countText } from '../../text.ts'
 import { ScopeLink, type Scope } from '../../parts/scope-link.tsx'
 
@@ -32,7 +33,7 @@ export function CountList({ title, what, unit = 'Series', rows, scopeOf, note, f
   return (
     <section class="counted">
       <h3>{title}</h3>
-      <Facts columns={hasGrowth ? [what, '#Before', '#New', '#Now'] : [what, `#${unit}`]}>
+      <Table columns={hasGrowth ? [what, '#Before', '#New', '#Now'] : [what, `#${unit}`]}>
         {rows.map(({ name, value, added }) => (
           <tr key={name}>
             <td>
@@ -50,7 +51,7 @@ export function CountList({ title, what, unit = 'Series', rows, scopeOf, note, f
             <td class="number">{format(value)}</td>
           </tr>
         ))}
-      </Facts>
+      </Table>
     </section>
   )
 }

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks'
 import { copyText } from '../../browser/copy.ts'
 import { useApiState } from '../../server/load.ts'
-import { Button } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
 import { seriesText } from '../../text.ts'
 import type { Firing } from './draft-results.tsx'
 import { prometheusRule, ruleFile, type DraftRule } from './draft-rule.ts'

@@ -1,7 +1,8 @@
 // The fields of a drafted rule. A comparison with a number at the end of its expression has fields of its own.
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
-import { Button, Choice } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { Choice } from '../../design/choices.tsx'
 import { Expression } from '../../parts/expression.tsx'
 import { compared, renamed, type DraftRule, type Pairs } from './draft-rule.ts'
 import { useForm } from '../../browser/drafts.ts'
@@ -134,7 +135,7 @@ function PairFields({ what, pairs, set }: { what: 'label' | 'annotation'; pairs:
           </Button>
         </div>
       ))}
-      <Button class="plain" onClick={() => set([...pairs, ['', '']])}>
+      <Button kind="plain" onClick={() => set([...pairs, ['', '']])}>
         + Add {what === 'label' ? 'a label' : 'an annotation'}
       </Button>
     </fieldset>

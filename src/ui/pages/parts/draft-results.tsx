@@ -1,7 +1,10 @@
 // What a backtest has found: when the alerts would have fired, and who would have been notified.
 import { useState } from 'preact/hooks'
 import type { AlertPeriod, Backtest, BacktestNotification, RuleBacktest } from '../../../../protocols/http/backtest.ts'
-import { Button, Facts, Labels, Long, State } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { Table } from '../../design/table.tsx'
+import { Labels, Long } from '../../design/labels.tsx'
+import { State } from '../../design/state.tsx'
 import { clockText, countText, durationText, type LabelSet } from '../../text.ts'
 import { valueText } from '../../graphs/values.ts'
 
@@ -83,7 +86,7 @@ export function Notifications({ notifications }: Pick<Backtest, 'notifications'>
         <span class="quiet">Grouping, inhibition and time intervals apply; silences do not.</span>
       </p>
       {receivers.length > 0 && (
-        <Facts columns={['Receiver', '#Firing', '#Resolved']}>
+        <Table columns={['Receiver', '#Firing', '#Resolved']}>
           {receivers.flatMap(({ name, integrations }) =>
             (integrations.length > 0 ? integrations : [{ integration: 'without integrations', notifications: 0, resolved: 0 }]).map(
               (one) => (
@@ -97,7 +100,7 @@ export function Notifications({ notifications }: Pick<Backtest, 'notifications'>
               ),
             ),
           )}
-        </Facts>
+        </Table>
       )}
       {count > 0 && (
         <details>

@@ -5,7 +5,7 @@ import type { HistoryResponse } from '../../../../protocols/http/decision-respon
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { DecisionList, wordOf, type Known } from '../../parts/decisions.tsx'
-import { Chips, Filter } from '../../parts/elements.tsx'
+import { Chips, Filter } from '../../design/choices.tsx'
 
 const kinds = ['sent', 'failed', 'silenced', 'inhibited', 'muted', 'deduplicated'] as const
 /** The default selection: notifications that were sent, or should have been. */

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks'
 import { editsDashboards, useFlags } from '../../server/flags.ts'
 import { useLater } from '../../navigation/later.ts'
-import { Button } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
 
 export function AddToDashboard({ exprs }: Readonly<{ exprs: readonly string[] }>) {
   const [isOpen, setOpen] = useState(false)
@@ -11,7 +11,7 @@ export function AddToDashboard({ exprs }: Readonly<{ exprs: readonly string[] }>
   if (!editsDashboards(useFlags())) return null
   return (
     <>
-      <Button class="plain" disabled={given.length === 0} onClick={() => setOpen(true)}>
+      <Button kind="plain" disabled={given.length === 0} onClick={() => setOpen(true)}>
         Add to dashboard
       </Button>
       {isOpen && Dialog !== null && <Dialog exprs={given} close={() => setOpen(false)} />}

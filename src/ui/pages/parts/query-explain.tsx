@@ -2,7 +2,7 @@
 import type { QueryPart, QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { callApi } from '../../server/api.ts'
 import { useApi, useLoadState } from '../../server/load.ts'
-import { State } from '../../parts/elements.tsx'
+import { State } from '../../design/state.tsx'
 import { countText, durationText, queryLink, valueCounts } from '../../text.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { WhereItRuns } from './query-plan.tsx'

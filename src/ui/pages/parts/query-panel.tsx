@@ -7,7 +7,9 @@ import { copyText } from '../../browser/copy.ts'
 import { draft, keepDraft } from '../../browser/drafts.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { useLater } from '../../navigation/later.ts'
-import { Button, Choice, Problem } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { Choice } from '../../design/choices.tsx'
+import { Problem } from '../../design/notice.tsx'
 import { Expression } from '../../parts/expression.tsx'
 import { noteQuery } from '../../queries/query-history.ts'
 import type { SavedQueries } from '../../parts/saved-queries.tsx'
@@ -108,13 +110,13 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
           </div>
         ))}
         <div class="aside">
-          <Button class="plain" onClick={() => set({ expr: [...typed, ''] })}>
+          <Button kind="plain" onClick={() => set({ expr: [...typed, ''] })}>
             + Expression
           </Button>
-          <Button class="plain" disabled={isEmpty && typed.every((text) => text.trim() === '')} onClick={format}>
+          <Button kind="plain" disabled={isEmpty && typed.every((text) => text.trim() === '')} onClick={format}>
             Format
           </Button>
-          <Button class="plain" onClick={() => setSaving(true)}>
+          <Button kind="plain" onClick={() => setSaving(true)}>
             Saved …
           </Button>
           <CopyLink />
@@ -231,7 +233,7 @@ function ExpressionTree({ exprs, timeMs, hide }: { exprs: readonly string[]; tim
     <>
       <div class="bar">
         <h2>Part by part</h2>
-        <Button class="plain" onClick={hide}>
+        <Button kind="plain" onClick={hide}>
           Hide
         </Button>
       </div>
@@ -310,7 +312,7 @@ function CopyLink() {
     })
   }
   return (
-    <Button class="plain" title="The address, with the time that is shown now" onClick={copy}>
+    <Button kind="plain" title="The address, with the time that is shown now" onClick={copy}>
       {isCopied ? 'Copied' : 'Copy link'}
     </Button>
   )

@@ -1,7 +1,7 @@
 // Where the operations of a query have run, and how much has moved between the shards and the coordinator.
 import type { PlanNode, QueryPlan, Transfer } from '../../../../protocols/http/query-plan.ts'
 import { useApi } from '../../server/load.ts'
-import { State } from '../../parts/elements.tsx'
+import { State } from '../../design/state.tsx'
 import { bytesText, countText } from '../../text.ts'
 
 export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | null }) {

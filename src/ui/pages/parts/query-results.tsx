@@ -1,7 +1,7 @@
 // Displays results as a graph, a heat map, a table or a large number, or explains why there are none.
 import { useMemo } from 'preact/hooks'
 import { useLater } from '../../navigation/later.ts'
-import { Problem } from '../../parts/elements.tsx'
+import { Problem } from '../../design/notice.tsx'
 import { Exemplars } from '../../parts/exemplars.tsx'
 import type { Line } from '../../parts/graph.tsx'
 import { isOn } from '../../browser/settings.ts'

@@ -1,9 +1,11 @@
 // Displays results as a table that can be filtered, sorted and downloaded.
 import { useMemo, useState } from 'preact/hooks'
 import { csvText, download } from '../../browser/download.ts'
-import { Button, CommonLabels, Filter, matches } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { CommonLabels } from '../../design/labels.tsx'
+import { Filter } from '../../design/choices.tsx'
+import { matches, commonLabels, seriesText, tellingLabels, type LabelSet } from '../../text.ts'
 import { fewRows, LongTable } from '../../design/long-table.tsx'
-import { commonLabels, seriesText, tellingLabels, type LabelSet } from '../../text.ts'
 import { valueText } from './query-value.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 

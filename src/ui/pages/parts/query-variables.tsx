@@ -1,6 +1,6 @@
 // Explains the variables in an expression that was copied from a dashboard, and offers durations in place of Grafana's own.
 import { durationOf } from '../../time/times.ts'
-import { Button } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
 
 /** Matches strings and comments, too, so that `"$1"` in them is skipped. */
 const variable = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*|\$(?:\{(\w+)(?::\w+)?\}|(\w+))/g

@@ -1,7 +1,7 @@
 // The texts of a saved Alertmanager configuration, and the problems for which the server has refused them.
 import { useEffect, useRef } from 'preact/hooks'
 import type { SavedRoutesParts } from '../../../../protocols/http/saved-routes.ts'
-import { Problem } from '../../parts/elements.tsx'
+import { Problem } from '../../design/notice.tsx'
 
 export function exampleParts(destinations: readonly string[]): SavedRoutesParts {
   const origin = destinations.find((one) => /^https?:[^*]*$/.test(one))?.replace(/\/$/, '') ?? 'https://hooks.example.org'

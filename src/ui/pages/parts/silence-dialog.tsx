@@ -3,7 +3,8 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { messageOf } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
 import { equalMatchers, matchersText } from '../../alerts/matchers.ts'
-import { Button, Problem } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { Problem } from '../../design/notice.tsx'
 import type { LabelSet } from '../../text.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { SilenceForm } from './silence-form.tsx'
@@ -23,7 +24,7 @@ export function SilenceDialog({ labels, close }: { labels: LabelSet; close: () =
       {made !== '' ? (
         <p role="status">
           The silence is set. <Button onClick={undo}>Undo</Button>{' '}
-          <Button class="main" onClick={close}>
+          <Button kind="primary" onClick={close}>
             Close
           </Button>
         </p>

@@ -1,7 +1,8 @@
 // Sites, from the probes of the blackbox exporter. A server without probes shows nothing.
 import { useMemo, useState } from 'preact/hooks'
 import { formOf } from '../../server/api.ts'
-import { Button, State } from '../../parts/elements.tsx'
+import { Button } from '../../design/button.tsx'
+import { State } from '../../design/state.tsx'
 import { Section } from '../../parts/load-boundary.tsx'
 import { countText, durationText, queryLink, seriesText, type LabelSet } from '../../text.ts'
 import type { MachineSample } from './machine-rows.ts'

@@ -4,25 +4,26 @@ import { useApi, useApiState } from '../server/load.ts'
 import { unreachable } from '../server/api.ts'
 import { late } from '../server/loader.ts'
 import { setOutage } from '../server/outage.ts'
-import { LoadBoundary } from './load-boundary.tsx'
+import { LoadBoundary } from '../parts/load-boundary.tsx'
+import { Notice } from '../design/notice.tsx'
+import styles from './notices.module.css'
 
-type Notice = Readonly<{ text: string; active: boolean; details?: readonly string[] }>
+type ServerNotice = Readonly<{ text: string; active: boolean; details?: readonly string[] }>
 type Replay = Readonly<{ min: number; max: number; current: number }>
 
 export function Notices({ path }: Readonly<{ path: string }>) {
-  const { answer, problem: cause } = useApiState<readonly Notice[]>(path, {}, 5_000)
+  const { answer, problem: cause } = useApiState<readonly ServerNotice[]>(path, {}, 5_000)
   // This request takes the server no time
   const problem = cause === late ? unreachable : cause
   const notices = answer?.data.filter(({ active }) => active) ?? []
   const isStarting = notices.some(({ text }) => text.includes('is starting'))
   useEffect(() => setOutage(problem), [problem])
   return (
-    <div role="status" class={problem === '' ? '' : 'pinned'}>
-      {/* the page below may say it, too */}
-      {problem !== '' && <p class="notice outage">{problem}</p>}
+    <div role="status" class={problem === '' ? '' : styles.outage}>
+      {problem !== '' && <Notice isOutage>{problem}</Notice>}
       {problem === '' &&
         notices.map(({ text, details }) => (
-          <div key={text} class="notice">
+          <Notice key={text}>
             {text}
             {details !== undefined && (
               <>
@@ -30,7 +31,7 @@ export function Notices({ path }: Readonly<{ path: string }>) {
                 The previous configuration stays in use.<pre>{details.join('\n')}</pre>
               </>
             )}
-          </div>
+          </Notice>
         ))}
       {isStarting && (
         <LoadBoundary>
@@ -44,5 +45,5 @@ export function Notices({ path }: Readonly<{ path: string }>) {
 function Progress() {
   const replay = useApi<Replay>('api/v1/status/walreplay', {}, 1_000).answer?.data
   if (replay === undefined || replay.max <= replay.min) return null
-  return <progress class="notice" aria-label="Start" value={replay.current - replay.min} max={replay.max - replay.min} />
+  return <progress class={styles.progress} aria-label="Start" value={replay.current - replay.min} max={replay.max - replay.min} />
 }

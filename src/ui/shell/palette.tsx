@@ -1,5 +1,5 @@
 // Ctrl+K opens one search field for pages, earlier queries, alerts and metrics.
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useMemo, useState } from 'preact/hooks'
 import type { DashboardList } from '../../../protocols/http/dashboards.ts'
 import type { AlertsData } from '../../../protocols/http/prometheus-responses.ts'
 import { goTo, serves } from '../navigation/address.ts'
@@ -9,17 +9,17 @@ import { matchersText } from '../alerts/matchers.ts'
 import { namedQueries } from '../queries/named-queries.ts'
 import { pastQueries } from '../queries/query-history.ts'
 import { isOn } from '../browser/settings.ts'
-import { alertLink, queryLink, seriesText } from '../text.ts'
+import { alertLink, queryLink, seriesText, matches } from '../text.ts'
 import type { Silence } from '../pages/silences.tsx'
-import { matches } from './elements.tsx'
-import { LoadBoundary } from './load-boundary.tsx'
+import { LoadBoundary } from '../parts/load-boundary.tsx'
+import { Dialog } from '../design/dialog.tsx'
+import styles from './palette.module.css'
 
 export type Command = Readonly<{ kind: string; text: string; link: string }>
 
 const shownMax = 12
 
 export function Palette({ pages, close }: { pages: readonly Command[]; close: () => void }) {
-  const dialog = useRef<HTMLDialogElement>(null)
   const [typed, setTyped] = useState('')
   const [at, setAt] = useState(0)
   const isPrometheus = serves === 'prometheus'
@@ -35,11 +35,6 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
   const dashboards = sources.dashboards.answer?.data.dashboards ?? []
   const metrics = sources.metrics.answer?.data ?? []
   const silences = sources.silences.answer?.data ?? []
-  useEffect(() => {
-    const before = document.activeElement
-    dialog.current?.showModal()
-    return () => (before as HTMLElement | null)?.focus()
-  }, [])
   const found = useMemo(() => {
     const all: Command[] = [
       ...pages,
@@ -73,7 +68,7 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
     goTo(command.link)
   }
   return (
-    <dialog ref={dialog} class="palette" aria-label="Go to" onClose={close} onClick={(event) => event.target === dialog.current && close()}>
+    <Dialog title="Go to" isBare class={styles.palette} close={close}>
       <input
         type="text"
         role="combobox"
@@ -106,13 +101,13 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
             onClick={() => open(command)}
             onPointerMove={() => setAt(i)}
           >
-            <span class="quiet small">{command.kind}</span> <span class="name">{command.text.slice(0, 300)}</span>
+            <span>{command.text.slice(0, 300)}</span> <span class="quiet small">{command.kind}</span>
           </li>
         ))}
       </ul>
-      {found.length === 0 && <p class="quiet">Nothing has all these words.</p>}
+      {found.length === 0 && <p class="quiet">No results.</p>}
       <LoadBoundary of={Object.values(sources)} />
-    </dialog>
+    </Dialog>
   )
 }
 

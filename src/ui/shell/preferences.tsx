@@ -1,11 +1,14 @@
 // Settings that are stored in the browser: colours, time zone, what the pages show, keys.
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { serves } from '../navigation/address.ts'
 import { remembered } from '../browser/remembered.ts'
 import { isOn, pageSizes, showAtMost, shownMax, switchTo, type Setting } from '../browser/settings.ts'
 import { chooseZone } from '../text.ts'
 import { chosenTheme, chooseTheme, type Theme } from '../browser/theme.ts'
-import { Button, Choice } from './elements.tsx'
+import { Choice } from '../design/choices.tsx'
+import { Fragment } from 'preact'
+import { Dialog } from '../design/dialog.tsx'
+import styles from './preferences.module.css'
 
 export const keys: readonly (readonly [keys: string, what: string])[] = [
   ['Ctrl K', 'go to a page, a query, an alert or a metric'],
@@ -34,21 +37,13 @@ const switches: readonly (readonly [Setting, string])[] = [
 ]
 
 export function Preferences({ close }: { close: () => void }) {
-  const dialog = useRef<HTMLDialogElement>(null)
   const [theme, setTheme] = useState(chosenTheme)
   const [zone, setZone] = useState(() => remembered('zone') ?? '')
-  useEffect(() => dialog.current?.showModal(), [])
   const [size, setSize] = useState(shownMax)
   const own = Intl.DateTimeFormat().resolvedOptions().timeZone
   return (
-    <dialog ref={dialog} class="preferences" aria-labelledby="preferences" onClose={close}>
-      <div class="bar">
-        <h1 id="preferences">Preferences and keys</h1>
-        <Button class="push" onClick={() => dialog.current?.close()}>
-          Close
-        </Button>
-      </div>
-      <label>
+    <Dialog title="Preferences and keys" close={close}>
+      <label class={styles.setting}>
         Colours
         <Choice
           value={theme}
@@ -59,7 +54,7 @@ export function Preferences({ close }: { close: () => void }) {
           options={[['', 'as the system'], 'light', 'dark']}
         />
       </label>
-      <label>
+      <label class={styles.setting}>
         Times are shown in
         <Choice
           value={zone}
@@ -75,7 +70,7 @@ export function Preferences({ close }: { close: () => void }) {
           {switches.map(([name, text]) => (
             <Switch key={name} name={name} text={text} />
           ))}
-          <label>
+          <label class={styles.setting}>
             Alerts and rule groups on a page
             <Choice
               value={String(size)}
@@ -89,25 +84,24 @@ export function Preferences({ close }: { close: () => void }) {
         </>
       )}
       <Switch name="letters" text="Keys that are a single letter or sign" />
-      <table class="facts">
-        <tbody>
-          {keys.map(([name, what]) => (
-            <tr key={name}>
-              <th>
-                <kbd>{name}</kbd>
-              </th>
-              <td>{what}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </dialog>
+      <h3>Keys</h3>
+      <dl class={styles.keys}>
+        {keys.map(([name, what]) => (
+          <Fragment key={name}>
+            <dt>
+              <kbd>{name}</kbd>
+            </dt>
+            <dd>{what}</dd>
+          </Fragment>
+        ))}
+      </dl>
+    </Dialog>
   )
 }
 
 function Switch({ name, text }: { name: Setting; text: string }) {
   return (
-    <label class="switch">
+    <label class={styles.switch}>
       <input type="checkbox" defaultChecked={isOn(name)} onChange={(event) => switchTo(name, event.currentTarget.checked)} />
       {text}
     </label>

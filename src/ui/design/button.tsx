@@ -1,0 +1,40 @@
+// Buttons, links that look like buttons, and groups of both.
+import type { IconNode } from 'lucide'
+import type { ComponentChildren, ComponentProps } from 'preact'
+import styles from './button.module.css'
+import { classes } from './classes.ts'
+import { Icon } from './icon.tsx'
+
+export type ButtonStyle = Readonly<{
+  /** `primary` is for the one main action of a page or dialog, `plain` for toolbars and rows, and `link` for use within text. */
+  kind?: 'primary' | 'plain' | 'link' | 'danger' | undefined
+  icon?: IconNode | undefined
+  /** For rows of lists and the headers of panels. */
+  isSmall?: boolean | undefined
+  /** The name and tooltip of a button that has only an icon. */
+  label?: string | undefined
+}>
+
+function withStyle<P extends Readonly<{ class?: unknown; children?: ComponentChildren }>>(props: P & ButtonStyle) {
+  const { kind, icon, isSmall, label, children, class: own, ...others } = props
+  return {
+    'aria-label': label,
+    title: label,
+    'data-kind': kind,
+    ...others,
+    class: classes(styles.button, isSmall && styles.small, children === undefined && styles.square, own),
+    children: [icon && <Icon of={icon} />, children],
+  }
+}
+
+/** Does not send the form around it, unless its type is `submit`. */
+export const Button = (props: ComponentProps<'button'> & ButtonStyle) => <button type="button" {...withStyle(props)} />
+
+type LinkProps = Pick<ComponentProps<'a'>, 'href' | 'target' | 'rel' | 'download' | 'title' | 'class' | 'onClick' | 'children'>
+
+export const LinkButton = (props: LinkProps & ButtonStyle) => <a {...withStyle(props)} />
+
+/** Buttons and inputs that belong together, without gaps. */
+export const Joined = ({ children, class: own }: Readonly<{ children: ComponentChildren; class?: string | undefined }>) => (
+  <span class={classes(styles.joined, own)}>{children}</span>
+)

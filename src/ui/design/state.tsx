@@ -1,0 +1,24 @@
+// Shows a state as a word with an icon, because colour alone must not distinguish states.
+import { CircleAlert, CircleCheck, CircleDashed, Clock, TriangleAlert, type IconNode } from 'lucide'
+import type { ComponentChildren } from 'preact'
+import { classes } from './classes.ts'
+import { Icon } from './icon.tsx'
+import styles from './state.module.css'
+
+export const stateIcons = { good: CircleCheck, bad: TriangleAlert, warning: CircleAlert, waiting: Clock, off: CircleDashed }
+export type StateKind = keyof typeof stateIcons
+
+type Props = Readonly<{
+  of: StateKind
+  /** Instead of the state's own icon. */
+  icon?: IconNode | undefined
+  /** On a coloured background, for the one state of a row or page. */
+  isBadge?: boolean | undefined
+  children: ComponentChildren
+}>
+
+export const State = ({ of, icon = stateIcons[of], isBadge, children }: Props) => (
+  <span class={classes(styles.state, isBadge && styles.badge)} data-state={of}>
+    <Icon of={icon} /> {children}
+  </span>
+)

@@ -1,0 +1,48 @@
+// The part of the navigation that shows who is signed in.
+import { useState } from 'preact/hooks'
+import { sendChange } from '../server/changes.ts'
+import { caller } from '../server/caller.ts'
+import { discardDrafts } from '../browser/drafts.ts'
+import { Button, LinkButton } from '../design/button.tsx'
+import { CircleUser, LogIn, LogOut } from 'lucide'
+import styles from './account.module.css'
+
+export function Account() {
+  const [hasFailed, setFailed] = useState(false)
+  if (caller === null) return null
+  if (caller.credential === 'anonymous')
+    return (
+      <LinkButton kind="plain" class={styles.account} icon={LogIn} label="Sign in" href="login">
+        <span>Sign in</span>
+      </LinkButton>
+    )
+  const signOut = (): void =>
+    void sendChange('POST', 'logout').then(
+      () => {
+        discardDrafts()
+        location.reload()
+      },
+      () => setFailed(true),
+    )
+  const name = `${caller.name} ${caller.tenants?.join(', ') ?? ''}`.trim()
+  const signOutText = hasFailed ? 'Still signed in: try again' : 'Sign out'
+  return (
+    <>
+      <LinkButton
+        kind="plain"
+        class={styles.account}
+        icon={CircleUser}
+        label={name}
+        href="account"
+        title={`Rights: ${caller.rights.join(', ') || 'none'}`}
+      >
+        <span>{name}</span>
+      </LinkButton>
+      {caller.credential === 'session' && (
+        <Button kind="plain" class={styles.account} icon={LogOut} label={signOutText} onClick={signOut}>
+          <span>{signOutText}</span>
+        </Button>
+      )}
+    </>
+  )
+}

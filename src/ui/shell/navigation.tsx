@@ -1,0 +1,110 @@
+// The links to all pages, in groups: a sidebar on a wide screen, and a bar with a menu on a narrow one.
+import { Menu, PanelLeft, Search, Settings2, SquareTerminal, X } from 'lucide'
+import type { ComponentChildren } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import type { Page } from '../../../protocols/http/pages.ts'
+import { remember, remembered } from '../browser/remembered.ts'
+import { Button } from '../design/button.tsx'
+import { Icon } from '../design/icon.tsx'
+import { serves } from '../navigation/address.ts'
+import { zoneText } from '../text.ts'
+import { Counts, useCounts } from './counts.tsx'
+import { Logo } from './logo.tsx'
+import styles from './navigation.module.css'
+import { pageIcons } from './page-icons.ts'
+
+/** The address of the console templates' index, if there is one. The server writes it into the page. */
+const consoles = document.documentElement.dataset['consoles']
+
+export type Link = readonly [path: string, page: Page]
+
+type Props = Readonly<{
+  links: readonly Link[]
+  /** The path of the link that is highlighted. */
+  here: string
+  openPalette: () => void
+  openPreferences: () => void
+  account: ComponentChildren
+}>
+
+export function Navigation({ links, here, openPalette, openPreferences, account }: Props) {
+  const counts = useCounts()
+  const [isMenuOpen, setMenuOpen] = useState(false)
+  const [isCollapsed, setCollapsed] = useState(remembered('sidebar') === 'collapsed')
+  useEffect(() => setMenuOpen(false), [here])
+  const toggleSidebar = (): void => {
+    remember('sidebar', isCollapsed ? null : 'collapsed')
+    setCollapsed(!isCollapsed)
+  }
+  return (
+    <header class={styles.navigation} data-open={isMenuOpen || undefined} data-collapsed={isCollapsed || undefined}>
+      <Brand />
+      <span class={styles.problems}>
+        <Counts of="alerts" counts={counts} />
+      </span>
+      <Button class={styles.search} icon={Search} label="Go to" aria-keyshortcuts="Control+K" onClick={openPalette}>
+        <span>Go to …</span> <kbd>Ctrl K</kbd>
+      </Button>
+      <Button
+        kind="plain"
+        class={styles.menu}
+        icon={isMenuOpen ? X : Menu}
+        label="Menu"
+        aria-expanded={isMenuOpen}
+        onClick={() => setMenuOpen(!isMenuOpen)}
+      />
+      <nav aria-label="Pages" onClick={() => setMenuOpen(false)}>
+        {Array.from(
+          Map.groupBy(links, ([, { group }]) => group),
+          ([group, own]) => (
+            <div key={group} role="group" aria-label={group || undefined}>
+              {group && <span class={styles.group}>{group}</span>}
+              {own.map(([path, { title }]) => (
+                <div key={path} class={styles.row}>
+                  <a href={path} aria-current={path === here ? 'page' : undefined} title={isCollapsed ? title : undefined}>
+                    <Icon of={pageIcons[path]!} /> <span>{title}</span>
+                  </a>
+                  <Counts of={path} counts={counts} />
+                </div>
+              ))}
+              {group === 'Metrics' && consoles !== undefined && (
+                <div class={styles.row}>
+                  <a href={consoles} title="Consoles">
+                    <Icon of={SquareTerminal} /> <span>Consoles</span>
+                  </a>
+                </div>
+              )}
+            </div>
+          ),
+        )}
+      </nav>
+      <div class={styles.tools}>
+        {account}
+        <Button kind="plain" icon={Settings2} label={`Preferences and keys; times are in ${zoneText()}`} onClick={openPreferences}>
+          <span>{zoneText()}</span>
+        </Button>
+        <Button
+          kind="plain"
+          class={styles.collapse}
+          icon={PanelLeft}
+          label={isCollapsed ? 'Expand the sidebar' : 'Collapse the sidebar'}
+          onClick={toggleSidebar}
+        />
+      </div>
+    </header>
+  )
+}
+
+const Brand = () => (
+  <span class={styles.brand}>
+    <Logo /> <span>{serves === 'alertmanager' ? 'Alertmanager' : 'Promhive'}</span>
+  </span>
+)
+
+/** For a user who may open no page. */
+export const BareNavigation = ({ account }: Pick<Props, 'account'>) => (
+  <header class={styles.navigation} data-open>
+    <Brand />
+    <div class={styles.tools}>{account}</div>
+  </header>
+)

@@ -1,0 +1,87 @@
+// The popover of the time picker: presets, a calendar, and both ends as text.
+import { ChevronLeft, ChevronRight, ZoomOut } from 'lucide'
+import { useState } from 'preact/hooks'
+import { Button, Joined } from '../design/button.tsx'
+import { MenuItem, MenuItems } from '../design/menu.tsx'
+import { Problem } from '../design/notice.tsx'
+import { nowMs } from '../server/clock.ts'
+import { timeText, zoneText } from '../text.ts'
+import { Calendar } from './calendar.tsx'
+import styles from './range-panel.module.css'
+import { calendarRanges, endText, rangeText, readEnd } from './range-text.ts'
+import type { TimeRange } from './range.ts'
+import type { PanelProps } from './time-picker.tsx'
+import { timeOf } from './times.ts'
+
+const lengths = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '30d', '90d']
+const presets: readonly TimeRange[] = [...lengths.map((length) => ({ from: `now-${length}`, to: 'now' })), ...Object.values(calendarRanges)]
+
+export function RangePanel({ range, set, move }: PanelProps) {
+  const now = nowMs()
+  return (
+    <div class={styles.panel}>
+      <div class={styles.presets}>
+        <MenuItems>
+          {presets.map((preset) => (
+            <MenuItem key={preset.from} isChosen={preset.from === range.from && preset.to === range.to} onClick={() => set(preset)}>
+              {rangeText(preset, now)}
+            </MenuItem>
+          ))}
+        </MenuItems>
+      </div>
+      <TypedRange key={`${range.from} ${range.to}`} range={range} set={set} />
+      <Joined class={styles.steps}>
+        <Button icon={ChevronLeft} children="Earlier" onClick={() => move(-0.5, -0.5)} />
+        <Button icon={ChevronRight} children="Later" disabled={range.to === 'now'} onClick={() => move(0.5, 0.5)} />
+        <Button icon={ZoomOut} children="Zoom out" onClick={() => move(-0.5, 0.5)} />
+      </Joined>
+    </div>
+  )
+}
+
+function TypedRange({ range, set }: Omit<PanelProps, 'move'>) {
+  const [typed, setTyped] = useState({ from: endText(range.from), to: endText(range.to) })
+  const [hasTried, setTried] = useState(false)
+  const now = nowMs()
+  const [from, to] = [readEnd(typed.from, false), readEnd(typed.to, true)]
+  const [startMs, endMs] = [from === null ? null : timeOf(from, now, false), to === null ? null : timeOf(to, now, true)]
+  const isUnreadable = startMs === null || endMs === null
+  const problem = isUnreadable
+    ? 'Type a time such as now-6h, 14:30 or 2026-12-31 14:30.'
+    : startMs >= endMs
+      ? 'The start must be before the end.'
+      : ''
+  // The picker may be inside the form of a query, and forms cannot be nested
+  const apply = (): void => (problem === '' ? set({ from: from!, to: to! }) : setTried(true))
+  const field = (label: string, name: 'from' | 'to', ms: number | null) => (
+    <label>
+      {label}
+      <input
+        value={typed[name]}
+        aria-invalid={hasTried && ms === null}
+        onInput={(event) => setTyped({ ...typed, [name]: event.currentTarget.value })}
+        onKeyDown={(event) => event.key === 'Enter' && (event.preventDefault(), apply())}
+      />
+    </label>
+  )
+  const dayOf = (ms: number | null): string => timeText(ms ?? now).slice(0, 10)
+  return (
+    <div class={styles.typed}>
+      <Calendar
+        first={dayOf(startMs)}
+        last={dayOf(endMs)}
+        today={dayOf(now)}
+        choose={(first, last) => setTyped({ from: `${first} 00:00:00`, to: `${last} 23:59:59` })}
+      />
+      {field('From', 'from', startMs)}
+      {field('Until', 'to', endMs)}
+      <Problem text={hasTried ? problem : ''} />
+      <div class={styles.apply}>
+        <span class="quiet small">Times are in {zoneText()}</span>
+        <Button kind="primary" onClick={apply}>
+          Apply
+        </Button>
+      </div>
+    </div>
+  )
+}
