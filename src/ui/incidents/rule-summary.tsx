@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks'
 import { nightHours, shortIncidentMs, type IncidentSummary } from '../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
-import { draftOfRule } from '../pages/parts/draft-rule.ts'
+import { draftOfRule } from '../pages/draft/draft-rule.ts'
 import { Button } from '../design/button.tsx'
 import { useApi } from '../server/load.ts'
 import { countText, durationText } from '../text.ts'

@@ -19,11 +19,11 @@ import { Section } from '../parts/load-boundary.tsx'
 import { useNow } from '../server/clock.ts'
 import { isReliable, useApi, useApiState } from '../server/load.ts'
 import { agoText, type LabelSet } from '../text.ts'
-import { AlertActions } from './parts/alert-actions.tsx'
-import { AlertNotifications } from './parts/alert-notifications.tsx'
-import { Occurrences, occurrenceDays } from './parts/alert-occurrences.tsx'
-import { useStoredLabels } from './parts/alert-since.ts'
-import { ScrapeError, Where } from './parts/alert-where.tsx'
+import { AlertActions } from './alerts/alert-actions.tsx'
+import { AlertNotifications } from './alerts/alert-notifications.tsx'
+import { Occurrences, occurrenceDays } from './alerts/alert-occurrences.tsx'
+import { useStoredLabels } from './alerts/alert-since.ts'
+import { ScrapeError, Where } from './alerts/alert-where.tsx'
 
 const hourMs = 3_600_000
 

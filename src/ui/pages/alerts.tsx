@@ -11,9 +11,9 @@ import { DeadReceivers } from '../parts/decisions.tsx'
 import { Chips, Choice, Filter } from '../design/choices.tsx'
 import { matches } from '../text.ts'
 import { State } from '../design/state.tsx'
-import { AlertLines } from './parts/alert-lines.tsx'
-import { receiversOf, rowsOf, statesOf } from './parts/alert-rows.ts'
-import { useBegins } from './parts/alert-since.ts'
+import { AlertLines } from './alerts/alert-lines.tsx'
+import { receiversOf, rowsOf, statesOf } from './alerts/alert-rows.ts'
+import { useBegins } from './alerts/alert-since.ts'
 
 /** The default label for grouping alerts. */
 const byName = 'alertname'

@@ -12,12 +12,12 @@ import { columnsOf } from '../graphs/columns.ts'
 import { useApi, useApiState } from '../server/load.ts'
 import { Button } from '../design/button.tsx'
 import { Problem } from '../design/notice.tsx'
-import { Plot, type Shade } from '../parts/plot.tsx'
+import { Plot, type Shade } from '../graphs/plot.tsx'
 import { clockText, countText, durationText, readDuration, seriesText } from '../text.ts'
 import { useUnit } from '../graphs/use-unit.ts'
 import { useLater } from '../navigation/later.ts'
-import { DraftForm } from './parts/draft-form.tsx'
-import { draftParameters, readDraft, ruleFile, type DraftRule } from './parts/draft-rule.ts'
+import { DraftForm } from './draft/draft-form.tsx'
+import { draftParameters, readDraft, ruleFile, type DraftRule } from './draft/draft-rule.ts'
 import { savesRules } from './rules/requests.ts'
 import { useFlags } from '../server/flags.ts'
 import { firstTenant, TenantChoice } from '../parts/tenant-choice.tsx'
@@ -141,8 +141,8 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
   const found = result?.rules[0]
   const failures = found?.failures ?? null
   const views = useLater(isCondition, async () => ({
-    ...(await import('./parts/draft-results.tsx')),
-    ...(await import('./parts/draft-files.tsx')),
+    ...(await import('./draft/draft-results.tsx')),
+    ...(await import('./draft/draft-files.tsx')),
   }))
   const firings = useMemo(() => (found === undefined ? [] : (views?.firingsOf(found) ?? [])), [found, views])
   const query = comparison?.text ?? rule.expr

@@ -10,8 +10,8 @@ import { Chips, Choice, Filter } from '../design/choices.tsx'
 import { matches, countText } from '../text.ts'
 import { MetricName } from '../design/labels.tsx'
 import { Problem } from '../design/notice.tsx'
-import { SmallGraph } from '../parts/small-graph.tsx'
-import { OneMetric } from './parts/explore-metric.tsx'
+import { SmallGraph } from '../graphs/small-graph.tsx'
+import { OneMetric } from './explore/explore-metric.tsx'
 
 const cardsStep = 24
 const hourMs = 3_600_000

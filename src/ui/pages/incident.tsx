@@ -22,8 +22,8 @@ import { Section } from '../parts/load-boundary.tsx'
 import { nowMs, useNow } from '../server/clock.ts'
 import { useApi } from '../server/load.ts'
 import { timeText, webLink, type LabelSet } from '../text.ts'
-import { AlertActions } from './parts/alert-actions.tsx'
-import { ScrapeError } from './parts/alert-where.tsx'
+import { AlertActions } from './alerts/alert-actions.tsx'
+import { ScrapeError } from './alerts/alert-where.tsx'
 import '../incidents/incidents.css'
 
 /** The notification of a resolution follows it by up to a `group_interval`. */

@@ -39,8 +39,8 @@ import { State } from '../design/state.tsx'
 import { WebLink } from '../design/web-link.tsx'
 import { OrderButton } from '../parts/order-button.tsx'
 import { rankOf } from '../alerts/severity.ts'
-import { History } from './parts/notification-history.tsx'
-import { WhereTo } from './parts/notification-routes.tsx'
+import { History } from './notifications/notification-history.tsx'
+import { WhereTo } from './notifications/notification-routes.tsx'
 
 type NextFlush = Readonly<{ group: string; receiver: string; labels: LabelSet; owner?: LabelSet; nextLookAt: string }>
 

@@ -3,7 +3,7 @@
 import { go, useAddress } from '../navigation/address.ts'
 import { largest } from '../graphs/extremes.ts'
 import { useLater } from '../navigation/later.ts'
-import { Panel, type PanelValues } from './parts/query-panel.tsx'
+import { Panel, type PanelValues } from './query/query-panel.tsx'
 import { Button } from '../design/button.tsx'
 
 /** Whether the server redirected here from a URL of Prometheus 2, which notifications contain. */
@@ -14,7 +14,7 @@ const linkedExpr = performance.getEntriesByType('navigation').some((entry) => (e
 export default function QueryPage() {
   const { parameters } = useAddress()
   const isLinked = linkedExpr !== null && parameters.get('g0.expr') === linkedExpr
-  const OfAlert = useLater(isLinked, async () => (await import('./parts/query-of-alert.tsx')).OfAlert)
+  const OfAlert = useLater(isLinked, async () => (await import('./query/query-of-alert.tsx')).OfAlert)
   const numbers = new Set<number>()
   for (const name of parameters.keys()) {
     const found = /^g(\d+)\./.exec(name)

@@ -11,7 +11,7 @@ import { Choice } from '../design/choices.tsx'
 import { Problem } from '../design/notice.tsx'
 import { Sure } from '../parts/sure.tsx'
 import { timeText } from '../text.ts'
-import { exampleParts, RoutesFields } from './parts/routes-fields.tsx'
+import { exampleParts, RoutesFields } from './notifications/routes-fields.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
 
 /** Unsaved changes, with the version that they began from. */

@@ -14,7 +14,7 @@ import { Chips, Filter, stateChips } from '../design/choices.tsx'
 import { matches, agoText, durationText, timeText } from '../text.ts'
 import { Problem } from '../design/notice.tsx'
 import { State } from '../design/state.tsx'
-import { SilenceForm, type Draft } from './parts/silence-form.tsx'
+import { SilenceForm, type Draft } from './silences/silence-form.tsx'
 
 export type Silence = Draft & Readonly<{ id: string; status: Readonly<{ state: 'active' | 'pending' | 'expired' }> }>
 type Undo = Readonly<{ text: string; run: () => Promise<unknown> }>

@@ -12,9 +12,9 @@ import { Labels } from '../design/labels.tsx'
 import { State } from '../design/state.tsx'
 import { OrderButton, PauseButton } from '../parts/order-button.tsx'
 import { agoText, countText, durationText } from '../text.ts'
-import { AddTarget } from './parts/add-target.tsx'
-import { Sites, useSites, type Site } from './parts/sites.tsx'
-import { targetHint } from './parts/target-hint.ts'
+import { AddTarget } from './overview/add-target.tsx'
+import { Sites, useSites, type Site } from './overview/sites.tsx'
+import { targetHint } from './targets/target-hint.ts'
 
 type Pool = TargetsOverview['pools'][number]
 

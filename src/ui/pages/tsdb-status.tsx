@@ -8,8 +8,8 @@ import { useApi } from '../server/load.ts'
 import { Choice } from '../design/choices.tsx'
 import { Long } from '../design/labels.tsx'
 import { bytesText, clockText, countText, timeText } from '../text.ts'
-import { CountList, selectorOf } from './parts/cardinality-lists.tsx'
-import { DropRule, isUnused, MetricUses, UseMark } from './parts/metric-use.tsx'
+import { CountList, selectorOf } from './storage/cardinality-lists.tsx'
+import { DropRule, isUnused, MetricUses, UseMark } from './explore/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
 import { SeriesLimits, TenantLimits } from '../parts/limits.tsx'
 import { isTenant } from '../server/caller.ts'
@@ -24,7 +24,7 @@ export default function TsdbPage() {
   const { parameters } = useAddress()
   const [job, metric, label] = ['job', 'metric', 'label'].map((name) => parameters.get(name) ?? '') as [string, string, string]
   const scope = { job, metric, label }
-  const Deleting = useLater(takesOrders(useFlags()), async () => (await import('./parts/delete-samples.tsx')).DeleteSamples)
+  const Deleting = useLater(takesOrders(useFlags()), async () => (await import('./storage/delete-samples.tsx')).DeleteSamples)
   const isTop = job + metric + label === ''
   return (
     <>

@@ -13,7 +13,7 @@ import { Allowance } from '../../../src/backtest/allowance.ts'
 import { backtest, schedule } from '../../../src/backtest/backtest.ts'
 import { ServerBacktests } from '../../../src/server/prometheus/backtests.ts'
 import { unitTest } from '../../../src/backtest/unit-test.ts'
-import { compared, draftParameters, prometheusRule, readDraft, ruleFile } from '../../../src/ui/pages/parts/draft-rule.ts'
+import { compared, draftParameters, prometheusRule, readDraft, ruleFile } from '../../../src/ui/pages/draft/draft-rule.ts'
 import { groupsOf, memoryServer, routesOf } from '../../support/alertmanager/backtest.ts'
 import { missingPrograms, temporaryDirectory } from '../../support/processes.ts'
 

@@ -18,7 +18,7 @@ import type { Http, HttpResponse, HttpRequest } from '../../../src/ports/http.ts
 import { printSeries } from '../../../src/model/labels.ts'
 import { encodeProfile, type PprofProfile } from '../../../protocols/pprof/profile.ts'
 import { WriteReceiver, writeMessages } from '../../../src/write-receiver/remote-write.ts'
-import { prometheusRule, readDraft } from '../../../src/ui/pages/parts/draft-rule.ts'
+import { prometheusRule, readDraft } from '../../../src/ui/pages/draft/draft-rule.ts'
 import { RecordingAppender } from '../../support/remote-write.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)

@@ -10,7 +10,7 @@ import { allFeatures } from '../../../src/promql/parse/parse.ts'
 import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
 import { rulerBackend } from '../../../src/server/rules/ruler.ts'
 import { SavedGroups } from '../../../src/server/rules/saved-groups.ts'
-import { ruleGroup } from '../../../src/ui/pages/parts/draft-rule.ts'
+import { ruleGroup } from '../../../src/ui/pages/draft/draft-rule.ts'
 import { slicingClock } from '../../support/virtual-clock.ts'
 
 const address = { tenant: 'shop', namespace: 'n', name: 'g', author: '' }

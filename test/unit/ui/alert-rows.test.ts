@@ -1,6 +1,6 @@
 // How /alerts stays quiet: the order of alerts, and which of them are one line.
 import { expect, it } from 'vitest'
-import { alikeOf, linesOf, rowsOf, spreadOf } from '../../../src/ui/pages/parts/alert-rows.ts'
+import { alikeOf, linesOf, rowsOf, spreadOf } from '../../../src/ui/pages/alerts/alert-rows.ts'
 import { levelOf } from '../../../src/ui/alerts/severity.ts'
 import { shortened } from '../../../src/ui/text.ts'
 

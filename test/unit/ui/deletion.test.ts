@@ -1,6 +1,6 @@
 // What the form for deleting samples sends, and what it asks before.
 import { expect, it } from 'vitest'
-import { deletionOf } from '../../../src/ui/pages/parts/deletion.ts'
+import { deletionOf } from '../../../src/ui/pages/storage/deletion.ts'
 
 const [from, until] = ['2026-12-24 15:00', '2026-12-24 16:00']
 const seconds = (text) => String(new Date(text.replace(' ', 'T')).getTime() / 1000)

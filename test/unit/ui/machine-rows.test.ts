@@ -1,6 +1,6 @@
 // test/e2e/machines.test.ts runs the query itself.
 import { expect, it } from 'vitest'
-import { machinesOf } from '../../../src/ui/pages/parts/machine-rows.ts'
+import { machinesOf } from '../../../src/ui/pages/overview/machine-rows.ts'
 
 const results = (instance, values, labels = {}) =>
   Object.entries(values).map(([name, value]) => ({ metric: { instance, ...labels, promhive_expression: name }, value: [0, String(value)] }))

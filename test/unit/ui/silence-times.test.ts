@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { silenceTimes, timeFieldsOf } from '../../../src/ui/pages/parts/silence-times.ts'
+import { silenceTimes, timeFieldsOf } from '../../../src/ui/pages/silences/silence-times.ts'
 import { timeText } from '../../../src/ui/text.ts'
 
 const at = (hours: number) => Date.UTC(2026, 0, 10) + hours * 3_600_000

@@ -1,7 +1,7 @@
 // Numbers and times as people read and type them.
 import { expect, it } from 'vitest'
 import { countText, durationText, readTime, seriesText, shortNumber, tickTexts, timeText } from '../../../src/ui/text.ts'
-import { valueText } from '../../../src/ui/pages/parts/query-value.ts'
+import { valueText } from '../../../src/ui/pages/query/query-value.ts'
 import { ticksWithUnit, loadUnits } from '../../../src/ui/graphs/values.ts'
 
 it.each([

@@ -2,7 +2,7 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
 import { largest } from '../../graphs/extremes.ts'
-import { drawCells, fitted, inChosenZone, timeTicks, zoomBy } from '../../parts/canvas.ts'
+import { drawCells, fitted, inChosenZone, timeTicks, zoomBy } from '../../graphs/canvas.ts'
 import { useHeatScale } from './heat-colors.ts'
 import { heatOf } from './heat-rows.ts'
 import type { PanelProps } from './props.ts'

@@ -1,7 +1,7 @@
 // Saves a drafted rule. The URL then says where it is, so that the next save replaces it.
 import { go } from '../../navigation/address.ts'
 import { Problem } from '../../design/notice.tsx'
-import { ruleGroup, type DraftRule } from '../parts/draft-rule.ts'
+import { ruleGroup, type DraftRule } from '../draft/draft-rule.ts'
 import { defaultNamespace, groupLink, saveRule } from './requests.ts'
 import { useChange } from './use-change.ts'
 import { useForm } from '../../browser/drafts.ts'

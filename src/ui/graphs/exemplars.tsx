@@ -1,5 +1,5 @@
 // Shows exemplars: single events that belong to samples, such as the trace of a slow request.
-import type { Answered } from '../pages/parts/query-answers.ts'
+import type { Answered } from '../pages/query/query-answers.ts'
 import { useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { seriesText, shortNumber, timeText, type LabelSet } from '../text.ts'

@@ -1,8 +1,8 @@
 // A graph of lines over time, with a table as its legend. The table also replaces the graph for screen readers.
 import { useMemo, useState } from 'preact/hooks'
 import { commonLabels, durationText, seriesText, tellingLabels, timeText, type LabelSet } from '../text.ts'
-import { valueText } from '../graphs/values.ts'
-import { timesOf, type Columns } from '../graphs/columns.ts'
+import { valueText } from './values.ts'
+import { timesOf, type Columns } from './columns.ts'
 import { Button } from '../design/button.tsx'
 import { CommonLabels } from '../design/labels.tsx'
 import { fewRows, LongTable } from '../design/long-table.tsx'

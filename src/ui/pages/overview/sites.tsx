@@ -6,7 +6,7 @@ import { State } from '../../design/state.tsx'
 import { Section } from '../../parts/load-boundary.tsx'
 import { countText, durationText, queryLink, seriesText, type LabelSet } from '../../text.ts'
 import type { MachineSample } from './machine-rows.ts'
-import { WithoutRows } from './without-rows.tsx'
+import { WithoutRows } from '../../parts/without-rows.tsx'
 import { useApiState } from '../../server/load.ts'
 
 /** The second part finds sites that are no longer probed, for example because the exporter is down. */

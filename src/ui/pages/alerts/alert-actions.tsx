@@ -12,7 +12,7 @@ export function AlertActions({ labels, expr, runbook }: { labels: LabelSet; expr
   const alertmanagers = useAlertmanagers() ?? []
   const isOwn = setsSilences(useFlags())
   const [isOpen, setOpen] = useState(false)
-  const SilenceDialog = useLater(isOpen, async () => (await import('./silence-dialog.tsx')).SilenceDialog)
+  const SilenceDialog = useLater(isOpen, async () => (await import('../silences/silence-dialog.tsx')).SilenceDialog)
   return (
     <span class="links push">
       {isOwn && <Button onClick={() => setOpen(true)}>Silence</Button>}

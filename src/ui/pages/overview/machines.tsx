@@ -10,7 +10,7 @@ import { Labels } from '../../design/labels.tsx'
 import { matches, alertLink, countText } from '../../text.ts'
 import { State } from '../../design/state.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
-import type { Row } from './alert-rows.ts'
+import type { Row } from '../alerts/alert-rows.ts'
 import {
   alertLevel,
   byName,
@@ -22,7 +22,7 @@ import {
   type MachineSample,
   type Resource,
 } from './machine-rows.ts'
-import { WithoutRows } from './without-rows.tsx'
+import { WithoutRows } from '../../parts/without-rows.tsx'
 
 const [firstRows, moreRows] = [10, 500]
 const alertsMax = 2

@@ -9,8 +9,8 @@ import { Button } from '../../design/button.tsx'
 import { Problem } from '../../design/notice.tsx'
 import { queryLink, type LabelSet } from '../../text.ts'
 import { stepOf } from '../../graphs/resolution.ts'
-import { useQueries } from './query-answers.ts'
-import { Results } from './query-results.tsx'
+import { useQueries } from '../query/query-answers.ts'
+import { Results } from '../query/query-results.tsx'
 import { Previous } from '../../parts/load-boundary.tsx'
 
 type Vector = Readonly<{ result: readonly Readonly<{ metric: LabelSet; value: readonly [number, string] }>[] }>

@@ -4,7 +4,7 @@ import type { WireSample } from '../../../../protocols/http/prometheus-responses
 import { largest } from '../../graphs/extremes.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import { commonLabels, type LabelSet } from '../../text.ts'
-import type { Row } from './alert-rows.ts'
+import type { Row } from '../alerts/alert-rows.ts'
 
 /** Every node exporter has this series once, with only the labels of its target. */
 const marker = 'node_boot_time_seconds'

@@ -1,9 +1,9 @@
 // Draws native histograms over time, for all series together: the darker a cell, the larger its share of the observations at that time.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import { largest } from '../graphs/extremes.ts'
-import { boundsOf, columnsOf, decadesOf, quantileOf, type Column } from '../graphs/histograms.ts'
-import type { Answered } from '../pages/parts/query-answers.ts'
+import { largest } from './extremes.ts'
+import { boundsOf, columnsOf, decadesOf, quantileOf, type Column } from './histograms.ts'
+import type { Answered } from '../pages/query/query-answers.ts'
 import { shortNumber, timeText } from '../text.ts'
 import { colorNamed } from '../browser/theme.ts'
 import { drawCells, fitted, inChosenZone, timeTicks, zoomBy } from './canvas.ts'

@@ -1,5 +1,5 @@
 // Draws a native histogram, with a bar for each bucket.
-import { bucketsOf } from '../graphs/histograms.ts'
+import { bucketsOf } from './histograms.ts'
 import type { WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { seriesText } from '../text.ts'
 

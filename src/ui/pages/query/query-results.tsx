@@ -2,8 +2,8 @@
 import { useMemo } from 'preact/hooks'
 import { useLater } from '../../navigation/later.ts'
 import { Problem } from '../../design/notice.tsx'
-import { Exemplars } from '../../parts/exemplars.tsx'
-import type { Line } from '../../parts/graph.tsx'
+import { Exemplars } from '../../graphs/exemplars.tsx'
+import type { Line } from '../../graphs/graph.tsx'
 import { isOn } from '../../browser/settings.ts'
 import { countText, timeText } from '../../text.ts'
 import { useUnit } from '../../graphs/use-unit.ts'
@@ -27,7 +27,7 @@ export function Results(props: {
   const { isRange, answers, isStacked, lowest = null, showsExemplars, zoom } = props
   const lines = useMemo(() => linesOf(answers), [answers])
   // loaded while the server evaluates the query
-  const Graph = useLater(isRange, async () => (await import('../../parts/graph.tsx')).Graph)
+  const Graph = useLater(isRange, async () => (await import('../../graphs/graph.tsx')).Graph)
   const unit = useUnit(isRange ? [...new Set(answers.map(({ expr }) => expr))] : [])
   const first = answers[0]
   const now = answers.filter(({ agoMs }) => agoMs === 0)
@@ -115,13 +115,13 @@ function Rest({ answer, zoom, isNamed }: { answer: Answered; zoom: Zoom; isNamed
 }
 
 function Bars(props: { series: readonly WireSeries[] }) {
-  const Buckets = useLater(true, async () => (await import('../../parts/buckets.tsx')).Buckets)
+  const Buckets = useLater(true, async () => (await import('../../graphs/buckets.tsx')).Buckets)
   return Buckets === null ? null : <Buckets {...props} />
 }
 
 /** Loaded if there are histograms. */
 function Heat(props: { answer: Answered; zoom: Zoom }) {
-  const HeatMap = useLater(true, async () => (await import('../../parts/heat-map.tsx')).HeatMap)
+  const HeatMap = useLater(true, async () => (await import('../../graphs/heat-map.tsx')).HeatMap)
   return HeatMap !== null && <HeatMap {...props} />
 }
 

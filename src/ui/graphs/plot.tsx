@@ -1,12 +1,12 @@
 // Draws lines over time with uPlot. Can also show a threshold, marked periods, and points that open something.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import { largest, smallest } from '../graphs/extremes.ts'
+import { largest, smallest } from './extremes.ts'
 import { fitted, inChosenZone, timeTicks, zoomBy } from './canvas.ts'
-import { decimalSteps } from '../graphs/decimal-steps.ts'
-import { stepsWithUnit, ticksWithUnit, valueText } from '../graphs/values.ts'
-import type { Columns } from '../graphs/columns.ts'
-import { colorOf } from '../graphs/line-colors.ts'
+import { decimalSteps } from './decimal-steps.ts'
+import { stepsWithUnit, ticksWithUnit, valueText } from './values.ts'
+import type { Columns } from './columns.ts'
+import { colorOf } from './line-colors.ts'
 import { emphasize, lineWidth } from './line-width.ts'
 import { colorNamed, onThemeChange } from '../browser/theme.ts'
 

@@ -2,12 +2,12 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import { nowMs } from '../server/clock.ts'
-import { largest, smallest } from '../graphs/extremes.ts'
+import { largest, smallest } from './extremes.ts'
 import { useApiState } from '../server/load.ts'
-import { useUnit } from '../graphs/use-unit.ts'
-import { valueText } from '../graphs/values.ts'
+import { useUnit } from './use-unit.ts'
+import { valueText } from './values.ts'
 import { tickTexts } from '../text.ts'
-import { colorOf } from '../graphs/line-colors.ts'
+import { colorOf } from './line-colors.ts'
 
 const [width, height] = [240, 60]
 const linesMax = 20
