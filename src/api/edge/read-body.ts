@@ -5,7 +5,8 @@ import { readZstdFrame } from '../../model/net/zstd-frame.ts'
 import { ByteReader } from '../../base/bytes.ts'
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import type { RequestMemory } from './request-memory.ts'
+import { freeColumn } from '../../base/short-lived-columns.ts'
+import { smallBytesMax, type RequestMemory } from './request-memory.ts'
 
 export type BodySource = Readonly<{ raw: IncomingMessage; memory: RequestMemory }>
 export type Body = Readonly<{ bytes: Uint8Array; release: () => void }>
@@ -23,6 +24,7 @@ const nothing = (): void => {}
  */
 export async function readBody({ raw, memory }: BodySource, bytesMax: number): Promise<Body | null> {
   const announced = Number(raw.headers['content-length'] ?? NaN)
+  const dropRest = (): void => void raw.on('data', (chunk: Buffer) => memory.discard(chunk.length))
   if (announced > bytesMax) return null
   if (announced > 0) memory.expect(announced)
   if (raw.aborted) throw clientGone(0)
@@ -38,7 +40,7 @@ export async function readBody({ raw, memory }: BodySource, bytesMax: number): P
     const onData = (chunk: Buffer): void => {
       if (length + chunk.length > bytesMax) {
         if (buffer !== null) giveBack(buffer)
-        raw.resume()
+        dropRest()
         settle(null)
         return
       }
@@ -46,7 +48,7 @@ export async function readBody({ raw, memory }: BodySource, bytesMax: number): P
         // A buffer of unknown size grows by doubling
         memory.reserve(announced > 0 ? chunk.length : 2 * chunk.length)
       } catch (refusal) {
-        raw.resume()
+        dropRest()
         return fail(refusal)
       }
       if (first === null) first = chunk
@@ -64,6 +66,8 @@ export async function readBody({ raw, memory }: BodySource, bytesMax: number): P
         buffer.set(chunk, length)
       }
       length += chunk.length
+      // A chunk that has been copied takes its memory a second time, until the next collection
+      if (length > smallBytesMax) memory.discard(chunk.length)
     }
     const onEnd = (): void => {
       // Node also ends an HTTP/2 request whose stream is reset with NO_ERROR in the middle of the body.
@@ -96,6 +100,7 @@ function take(size: number): Buffer {
 function giveBack(buffer: Buffer): void {
   const allBytes = spare.reduce((sum, { length }) => sum + length, buffer.length)
   if (spare.length < spareMax && buffer.length <= spareBytesMax && allBytes <= threadCaches.spareBytesMax) spare.push(buffer)
+  else freeColumn(buffer)
 }
 
 const zstdFramesMax = 1_024

@@ -6,7 +6,7 @@ import { memoryOf, type TextCost } from '../../base/memory/text-cost.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
 
 /** Requests up to this size may exceed the limit by a quarter, so that large ones cannot keep alerts or queries out. */
-const smallBytesMax = 1 << 20
+export const smallBytesMax = 1 << 20
 const smallShare = 1.25
 
 /** Has the same status on all routes: 413 if the request can never fit, 503 if others have the memory. */
@@ -33,7 +33,12 @@ export class RequestPool {
   /** V8 frees what small requests leave with the young objects, but may keep that of large ones for a long time. */
   release(bytes: number): void {
     this.reservedBytes -= bytes
-    if (bytes > Math.max(smallBytesMax, this.bytesMax / 64)) this.#garbageBytes += bytes
+    if (bytes > Math.max(smallBytesMax, this.bytesMax / 64)) this.discard(bytes)
+  }
+
+  /** Counts memory that only a collection frees. */
+  discard(bytes: number): void {
+    this.#garbageBytes += bytes
     if (this.#garbageBytes <= this.bytesMax / 2) return
     this.#garbageBytes = 0
     this.#collect?.()
@@ -44,9 +49,12 @@ export class RequestPool {
 export class RequestMemory {
   #pool: RequestPool
   #bytes = 0
+  /** Counts a chunk of the body that is no longer needed. The rest of a refused body arrives after the release. */
+  readonly discard: (bytes: number) => void
 
   constructor(pool = new RequestPool()) {
     this.#pool = pool
+    this.discard = (bytes) => pool.discard(bytes)
   }
 
   /** How much more this request could reserve if it were alone. */

@@ -1,5 +1,7 @@
 // Requests that run at the same time share one limit, and return their memory however they end.
 import { request } from 'node:http'
+import { Readable } from 'node:stream'
+import { finished } from 'node:stream/promises'
 import { expect, it, vi } from 'vitest'
 import { plain, plainError } from '../../../src/api/edge/envelope.ts'
 import { readBody } from '../../../src/api/edge/read-body.ts'
@@ -97,4 +99,19 @@ it('collects the garbage of large requests, but not that of many small ones', ()
   expect(collect).toHaveBeenCalledTimes(0)
   for (let i = 0; i < 4; i++) serve(20 * mib)
   expect(collect).toHaveBeenCalledTimes(2)
+})
+
+it.each([
+  ['accepted', 0],
+  ['refused', 8 * mib],
+])('collects the chunks of a large body that is %s, while it arrives', async (_, reservedByOthers) => {
+  const collect = vi.fn()
+  const pool = new RequestPool(8 * mib, collect)
+  new RequestMemory(pool).reserve(reservedByOthers)
+  const chunks = Array.from({ length: 96 }, () => Buffer.alloc(64 << 10))
+  const raw = Object.assign(Readable.from(chunks), { headers: { 'content-length': String(6 * mib) } })
+  const outcome = await readBody({ raw, memory: new RequestMemory(pool) }, 64 * mib).catch((thrown) => thrown)
+  await finished(raw)
+  expect(outcome.code ?? outcome.bytes.length).toBe(reservedByOthers > 0 ? 'UNAVAILABLE' : 6 * mib)
+  expect(collect).toHaveBeenCalledTimes(1)
 })
