@@ -98,6 +98,15 @@ function itemsOf(text) {
     .sort((a, b) => (a.key < b.key ? -1 : 1))
 }
 
+/** The values of each step, whichever series have them: of series with equal values, `topk` may choose any. */
+function valuesByStep(text) {
+  const points = JSON.parse(text).data.result.flatMap(({ values }) => values)
+  return Array.from(
+    Map.groupBy(points, ([time]) => time),
+    ([time, own]) => ({ key: String(time), numbers: own.map(([, value]) => Number(value)).sort((a, b) => a - b) }),
+  ).sort((a, b) => (a.key < b.key ? -1 : 1))
+}
+
 it.skipIf(!hasPeer)('queries over weeks of blocks (needs Prometheus 3)', { timeout: 3_600_000 }, async () => {
   writeWeeks(join(path, 'blocks'), { nodes: isLarge ? 8 : 1, blocks: isLarge ? 9 : 2, endMs })
   writeFileSync(join(path, 'prometheus.yml'), 'global: {}\n')
@@ -112,7 +121,7 @@ it.skipIf(!hasPeer)('queries over weeks of blocks (needs Prometheus 3)', { timeo
     console.log(['what | Promhive | Prometheus | ratio', ...Array.from(own.figures, (figure) => row(figure).join(' | '))].join('\n'))
   }
   for (const [name] of requests) {
-    const [found, wanted] = [own, theirs].map(({ answers }) => itemsOf(answers.get(name)))
+    const [found, wanted] = [own, theirs].map(({ answers }) => (name.startsWith('topk') ? valuesByStep : itemsOf)(answers.get(name)))
     expect(wanted.length, name).toBeGreaterThan(0)
     const shapeOf = (items) => items.map(({ key, numbers }) => `${key} ${numbers.length}`)
     expect(shapeOf(found), name).toEqual(shapeOf(wanted))
