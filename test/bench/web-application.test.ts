@@ -178,7 +178,7 @@ describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${ski
 
   it('draws 100 lines of 1,000 points, a table of 10,000 series and 100,000 targets within its budgets', { timeout: 120_000 }, async () => {
     const rows = [
-      ['100 lines of 1,000 points', '/query?g0.expr=m&g0.tab=graph&g0.step_input=3.6', '.graph canvas', 300],
+      ['100 lines of 1,000 points', '/query?g0.expr=m&g0.tab=graph&g0.step_input=3.6', '[data-plot] canvas', 300],
       ['table of 10,000 series', '/query?g0.expr=m&g0.tab=table', 'text=10,000 series', 150],
       ['100,000 targets', '/targets', 'text=connection refused', 200],
     ] as const
@@ -244,7 +244,7 @@ describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${ski
       const address = `http://127.0.0.1:${port}`
       try {
         await until('Prometheus answers', async () => (await fetch(`${address}/-/ready`).catch(() => null))?.ok === true, 60_000)
-        const own = { lines: await cpuOf('/query?g0.expr=m&g0.tab=graph&g0.step_input=3.6', '.graph canvas'), table: await cpuOf('/query?g0.expr=m&g0.tab=table', 'text=10,000 series') } // prettier-ignore
+        const own = { lines: await cpuOf('/query?g0.expr=m&g0.tab=graph&g0.step_input=3.6', '[data-plot] canvas'), table: await cpuOf('/query?g0.expr=m&g0.tab=table', 'text=10,000 series') } // prettier-ignore
         upstream = address
         const theirs = {
           lines: await cpuOf('/graph?g0.expr=m&g0.tab=0&g0.range_input=1h', 'svg path, canvas'),

@@ -270,7 +270,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
         ['tsdb-status', 'form'],
         ['notifications?view=route', '.bar'],
         ['query?g0.expr=up', 'form'],
-        ['query?g0.expr=up', 'dialog form', 'Saved'],
+        ['query?g0.expr=up', 'dialog form', 'Saved queries'],
         ['query?g0.expr=up', 'dialog', 'Add to dashboard'],
         ['dashboards', 'dialog', 'New dashboard'],
         ['dashboards', 'dialog', 'Import'],
@@ -312,7 +312,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   it('names the alert and the machine in the summary of a draft', async () => {
     await open('draft?expr=up==0&last=1h')
     await page.getByLabel('Name', { exact: true }).fill('Gone')
-    await page.getByRole('textbox', { name: 'for', exact: true }).fill('')
+    await page.getByRole('textbox', { name: 'For', exact: true }).fill('')
     await page.keyboard.press('Enter')
     await eventually(text).toContain(`Gone on ${site.machines[1]}: the value is 0`)
   })

@@ -100,7 +100,8 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     await page.getByText('expr: level>5').waitFor()
     await page.getByLabel('Threshold').fill('6')
     expect.soft(await page.innerText('main')).not.toContain('expr: level>5')
-    await button('1h').click()
+    await button(/^Time range/).click()
+    await button('Last hour').click()
     expect(parameter(page.url(), 'expr')).toBe('level > 6')
     await page.getByText('expr: level > 6').waitFor()
   })
@@ -124,25 +125,27 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
   it('removes the first panel, and leaves no query running behind another tab', async () => {
     await page.route('**/api/v1/query_range?**', () => {})
     await page.goto(`${server.url}/query?g0.expr=1&g1.expr=2`)
-    await button('Remove this panel').first().click()
-    expect.soft(await button('Explain').count()).toBe(1)
-    await button('Explain').last().click()
+    await button('More actions').first().click()
+    await button('Remove panel').click()
+    const explain = page.getByRole('tab', { name: 'Explain' })
+    expect.soft(await explain.count()).toBe(1)
+    await explain.last().click()
     await button('Cancel').last().waitFor({ state: 'detached' })
   })
 
   it('sorts a legend with zeros, and keeps the selected series when others go', async () => {
     await page.goto(`${server.url}/query?g0.expr=level`)
-    await button('last').click()
-    expect.soft(await page.locator('.series').first().innerText()).toContain('job="b"')
+    await button('Last').click()
+    expect.soft(await button(/job=/).first().innerText()).toContain('job="b"')
     await button(/job="b"/).click()
     await page.evaluate(`history.pushState(null, '', 'query?g0.expr=level==0'); dispatchEvent(new Event('popstate'))`)
     await button(/job="a"/).waitFor({ state: 'detached' })
-    expect(await page.locator('.series').getAttribute('aria-pressed')).toBe('true')
+    expect(await button(/job=/).getAttribute('aria-pressed')).toBe('true')
   })
 
   it('says why the result of unless is empty', async () => {
     await page.goto(`${server.url}/query?g0.tab=table&g0.expr=level unless level`)
-    expect(await page.getByText(/Nothing was found. \w/).innerText()).toContain('Every series on the left')
+    expect(await page.getByText('on the left').locator('..').innerText()).toMatch(/^No data\s+Every series on the left/)
   })
 
   it('finds the history of a resolved alert whose link has external labels', async () => {

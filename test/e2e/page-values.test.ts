@@ -160,9 +160,9 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
     await eventually(() => card('backup').innerText()).toBe('2026-01-02 03:04:05')
     await eventually(() => card('session').innerText()).toBe('5 min')
     await page.getByRole('link', { name: 'session' }).click()
-    const graph = page.locator('.pointed-plot')
+    const graph = page.locator('[data-plot]')
     await eventually(() => axisOf(graph)).toEqual(expect.arrayContaining(['1 min', '3 min']))
-    expect(await expectLegibleTooltip(graph, graph.locator('.line-tip'), 0.9)).toMatch(/^5 min/)
+    expect(await expectLegibleTooltip(graph, graph.locator('[data-tooltip]'), 0.9)).toMatch(/^[\d-]+ [\d:]+ .* 5 min$/)
   })
 
   it("shows an application's alert beside its machine", async () => {

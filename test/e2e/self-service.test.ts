@@ -106,7 +106,7 @@ describe.skipIf(missing !== '')(`a team that serves itself ${missing}`, { timeou
     await write('first', 30_000)
     await open('draft?expr=sum by (queue) (waiting)&last=1h')
     await page.getByLabel('Tenant').selectOption('shop')
-    await page.getByLabel('for', { exact: true }).fill('')
+    await page.getByLabel('For', { exact: true }).fill('')
     await page.getByLabel('Name', { exact: true }).fill('QueueLong')
     // The second save replaces the rule
     for (const threshold of ['5', '6']) {

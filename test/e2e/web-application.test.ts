@@ -88,6 +88,11 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.keyboard.press('Escape')
     await page.keyboard.press('Enter')
   }
+  /** On a phone, all actions of a query are in its menu. */
+  const choose = async (role: 'button' | 'link', name: string): Promise<void> => {
+    await page.getByRole('button', { name: 'More actions' }).click()
+    await page.getByRole(role, { name }).click()
+  }
   const text = (): Promise<string> => page.innerText('main')
 
   /** In both themes, as wide as a phone. axe must be there. */
@@ -195,8 +200,8 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await type('vector(41) + 1')
     await page.getByRole('cell', { name: '42', exact: true }).waitFor()
     expect(page.url()).toContain('g0.expr=vector')
-    expect(await page.evaluate('document.activeElement.className')).toBe('editor')
-    await page.getByRole('button', { name: 'Saved' }).click()
+    expect(await page.evaluate('document.activeElement.shadowRoot.activeElement.ariaLabel')).toBe('Expression')
+    await choose('button', 'Saved queries')
     await page.getByLabel('Name for this query').fill('The answer')
     await page.keyboard.press('Enter')
     await page.getByText('is saved in this browser').waitFor()
@@ -235,7 +240,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       [
         `${server.url}/query?g0.expr=hostile&g0.show_tree=1&g0.tab=graph&g0.range_input=15m&g0.res_type=auto&g0.res_density=medium&g0.display_mode=lines&g0.y_axis_min=0&g0.show_exemplars=0`,
         '/query?g0.expr=hostile&g0.show_tree=1',
-        'Part by part',
+        'Query tree',
       ],
       [`${server.url}/alerts?state=firing&state=pending&search=hostile`, '/alerts?state=firing&state=pending&search=hostile', 'Hostile'],
       [`${server.url}/alerts?state=inactive`, '/rules', 'every 1 s'],
@@ -287,12 +292,16 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await graph.press('ArrowLeft')
     await until('the values with their unit', async () => (await graph.getAttribute('aria-valuetext'))?.includes('{} 20'))
     expect(await graph.getAttribute('aria-valuetext')).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d: \{\} \d{4}-\d\d-\d\d \d\d:\d\d/)
-    await page.getByRole('button', { name: 'Format' }).click()
+    await choose('button', 'Format')
     await page.getByText('vector(time())').first().waitFor()
+    await page.getByRole('button', { name: 'Time range' }).click()
+    await page.getByLabel('From').fill('2026-01-02 02:49')
     await page.getByLabel('Until').fill('2026-01-02 03:04')
     await page.getByLabel('Until').press('Enter')
     await page.waitForURL(/g0\.end_input=2026-01-02\+\d\d%3A04%3A00/)
     expect(page.url()).toContain('other=1')
+    // The range would go along to the pages of the next tests
+    await page.evaluate('sessionStorage.clear()')
   })
 
   it('draws native histograms as a heat map', async () => {
@@ -314,7 +323,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     expect(status).toBe(200)
     await page.goto(`${server.url}/query?g0.expr=took&g0.range_input=5m`)
     await page.getByText('half of the observations are below 2').waitFor()
-    await page.getByRole('button', { name: 'Table' }).click()
+    await page.getByRole('tab', { name: 'Table' }).click()
     await page.getByText('(1, 2]').waitFor()
   })
 
@@ -393,10 +402,11 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
 
   it('drafts an alert from a query, and offers it with a unit test', async () => {
     await page.goto(`${server.url}/query?g0.expr=hostile`)
-    await page.getByRole('link', { name: 'Draft an alert' }).click()
+    await choose('link', 'Draft an alert')
     await page.getByLabel('Threshold').fill('7.5')
-    await page.getByRole('textbox', { name: 'for', exact: true }).fill('1s')
-    await page.getByRole('button', { name: '1h' }).click()
+    await page.getByRole('textbox', { name: 'For', exact: true }).fill('1s')
+    await page.getByRole('button', { name: 'Time range' }).click()
+    await page.getByRole('button', { name: 'Last hour', exact: true }).click()
     await page.getByRole('button', { name: 'Backtest', exact: true }).click()
     await page.getByText('The value is 8').first().waitFor()
     expect(await text()).toMatch(/nobody without integrations[^]*expr: hostile > 7.5\n +for: 1s/)
@@ -414,7 +424,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
   it('explains an expression part by part, and finds metrics without one', async () => {
     await page.goto(`${server.url}/query?g0.expr=${encodeURIComponent('sum(hostile) / sum(absent_one)')}&g0.tab=explain`)
     await page.getByText('2 series').first().waitFor()
-    await page.getByText('nothing').nth(1).waitFor()
+    await page.getByText('No series').nth(1).waitFor()
     await page.goto(`${server.url}/explore?search=hostile`)
     await page.getByRole('link', { name: 'hostile' }).click()
     await page.getByText('avg (hostile)').waitFor()

@@ -2,9 +2,25 @@
 // and cells.
 import uPlot from 'uplot'
 import { chosenZone, timeText } from '../text.ts'
+import { colorNamed } from '../browser/theme.ts'
 import 'uplot/dist/uPlot.min.css'
+import './graph-cursor.module.css'
 
 export const axisFont = '11px "Geist Variable", system-ui, sans-serif'
+
+/** An axis in the present theme's colours, with a faint grid and without tick marks. */
+export const plainAxis = (): uPlot.Axis => ({
+  stroke: colorNamed('quiet'),
+  grid: { stroke: colorNamed('rule'), width: 1 },
+  ticks: { show: false },
+  font: axisFont,
+  gap: 8,
+})
+
+export const timeAxis = (): uPlot.Axis => ({ ...plainAxis(), space: 68, size: 40, lineGap: 1.3, values: timeTicks })
+
+/** The height of a graph that is the main content of its page. */
+export const tallPx = (): number => Math.round(Math.max(220, Math.min(420, innerHeight * 0.42, innerWidth * 0.7)))
 
 /** Shows times in the chosen zone. */
 export function inChosenZone(): Pick<uPlot.Options, 'tzDate'> {

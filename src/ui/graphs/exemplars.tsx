@@ -25,7 +25,7 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
       <h2>Exemplars</h2>
       {answer !== null && rows.length === 0 && (
         <p class="hint">
-          These series have none. {!keeps && 'They are kept with --enable-feature=exemplar-storage, for metrics whose program gives them.'}
+          These series have no exemplars. {!keeps && 'Start the server with --enable-feature=exemplar-storage to store them.'}
         </p>
       )}
       {rows.length > 0 && (

@@ -3,10 +3,11 @@ import { useMemo, useState } from 'preact/hooks'
 import { commonLabels, durationText, seriesText, tellingLabels, timeText, type LabelSet } from '../text.ts'
 import { valueText } from './values.ts'
 import { timesOf, type Columns } from './columns.ts'
-import { Button } from '../design/button.tsx'
 import { CommonLabels } from '../design/labels.tsx'
 import { fewRows, LongTable } from '../design/long-table.tsx'
 import { colorOf, Plot, type LineStyle } from './plot.tsx'
+import { SeriesName } from './series-name.tsx'
+import styles from './graph-legend.module.css'
 
 export type Line = Readonly<{
   metric: LabelSet
@@ -21,6 +22,8 @@ type GraphProps = Readonly<{
   startMs: number
   endMs: number
   stepMs: number
+  /** The start of the time axis, if it is before the first point. */
+  axisStartMs?: number
   isStacked: boolean
   lowest: number | null
   zoom: (startMs: number, endMs: number) => void
@@ -28,24 +31,31 @@ type GraphProps = Readonly<{
   unit: string
 }>
 
-const figures = ['last', 'min', 'mean', 'max'] as const
+const figures = [
+  ['min', 'Min'],
+  ['mean', 'Mean'],
+  ['max', 'Max'],
+  ['last', 'Last'],
+] as const
 
-export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, unit }: GraphProps) {
+export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, isStacked, lowest, zoom, unit }: GraphProps) {
   // The selection is a name, because the next result may have another series at the same index
   const [selected, setSelected] = useState<string | null>(null)
   const only = useMemo(() => {
     const index = selected === null ? -1 : lines.findIndex((line) => keyOf(line) === selected)
     return index < 0 ? null : index
   }, [lines, selected])
-  const [order, setOrder] = useState<'' | (typeof figures)[number]>('')
+  const [order, setOrder] = useState<'' | (typeof figures)[number][0]>('')
   /** The line whose name is under the pointer. */
   const [hovered, setHovered] = useState<number | null>(null)
   /** The time under the pointer. */
   const [at, setAt] = useState<number | null>(null)
   const data = useMemo(() => [timesOf(startMs, endMs, stepMs), ...lines.map(({ column }) => drawn(column))] as Columns, [lines, startMs, endMs, stepMs]) // prettier-ignore
-  const common = useMemo(() => commonLabels(lines.map(({ metric }) => metric)), [lines])
-  delete common['__name__'] // the name is always shown, in front of the labels
+  const { __name__: commonName, ...common } = useMemo(() => commonLabels(lines.map(({ metric }) => metric)), [lines])
   const hidden = new Set(Object.keys(common))
+  /** A metric name that all lines share is left out, unless nothing else would remain. */
+  const briefly = (metric: LabelSet): LabelSet =>
+    commonName !== undefined && Object.keys(metric).length > hidden.size + 1 ? { ...metric, __name__: '' } : metric
   const first = useMemo(() => (lines.length > fewRows ? tellingLabels(lines.map(({ metric }) => metric)) : []), [lines])
   const named = useMemo(
     () => lines.map(({ metric, column, letter, agoMs }, index) => ({ metric, letter, agoMs, index, ...figuresOf(column) })), // prettier-ignore
@@ -56,13 +66,13 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
   const names = useMemo(
     () =>
       lines.map(({ metric, letter, agoMs }) =>
-        `${letter} ${seriesText(metric, hidden, first)}${agoMs > 0 ? ` ${durationText(agoMs)} ago` : ''}`.trim(),
+        `${letter} ${seriesText(briefly(metric), hidden, first).replace(/^\{(.+)\}$/, '$1')}${agoMs > 0 ? ` ${durationText(agoMs)} ago` : ''}`.trim(),
       ),
     [lines],
   )
   const time = at === null ? undefined : data[0][at]
   const pointedAt = time === undefined ? '' : timeText(time * 1000)
-  const valueWidth = unit === 'time' ? '10rem' : '4.5rem'
+  const valueWidth = unit === 'time' ? '8.5rem' : '5rem'
   const valueAt = (index: number): string => {
     const value = data[index + 1]?.[at ?? 0]
     return typeof value === 'number' ? valueText(value, unit) : '–'
@@ -71,7 +81,7 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
     <>
       <Plot
         data={data}
-        startMs={startMs}
+        startMs={axisStartMs}
         endMs={endMs}
         only={only}
         named={hovered}
@@ -94,30 +104,34 @@ export function Graph({ lines, startMs, endMs, stepMs, isStacked, lowest, zoom, 
             name: 'Series',
             width: 'minmax(8rem, 1fr)',
             show: ({ metric, index, letter, agoMs }) => (
-              <Button
-                class="series"
+              <button
+                type="button"
+                class={styles.series}
+                data-hidden={(only !== null && only !== index) || undefined}
                 aria-pressed={only === index}
                 title={seriesText(metric)}
                 onClick={() => setSelected(only === index ? null : keyOf(lines[index]!))}
                 onMouseEnter={() => setHovered(index)}
                 onMouseLeave={() => setHovered(null)}
               >
-                <i style={{ background: colorOf(lineStyles[index]?.color ?? index) }} class={agoMs > 0 ? 'dashed' : ''} />{' '}
-                {letter !== '' && <b>{letter} </b>}
-                {seriesText(metric, hidden, first)}
-                {agoMs > 0 && <span class="quiet"> {durationText(agoMs)} ago</span>}
-              </Button>
+                <i style={{ color: colorOf(lineStyles[index]?.color ?? index) }} data-dashed={agoMs > 0 || undefined} />
+                <span>
+                  {letter !== '' && <b>{letter} </b>}
+                  <SeriesName labels={briefly(metric)} without={hidden} first={first} />
+                  {agoMs > 0 && <span class="quiet"> {durationText(agoMs)} ago</span>}
+                </span>
+              </button>
             ),
           },
           { name: pointedAt.slice(11), width: valueWidth, isNumber: true, isExtra: true, show: ({ index }) => (at === null ? '' : <b>{valueAt(index)}</b>) }, // prettier-ignore
-          ...figures.map((name) => ({
+          ...figures.map(([figure, name]) => ({
             name,
             width: valueWidth,
             isNumber: true,
-            isExtra: name !== 'last',
-            order: order === name ? ('down' as const) : ('' as const),
-            sort: () => setOrder(order === name ? '' : name),
-            show: (row: (typeof rows)[number]) => (Number.isNaN(row[name]) ? 'NaN' : valueText(row[name], unit)),
+            isExtra: figure !== 'last',
+            order: order === figure ? ('down' as const) : ('' as const),
+            sort: () => setOrder(order === figure ? '' : figure),
+            show: (row: (typeof rows)[number]) => (Number.isNaN(row[figure]) ? 'NaN' : valueText(row[figure], unit)),
           })),
         ]}
       />

@@ -5,8 +5,9 @@ import { largest } from './extremes.ts'
 import { boundsOf, columnsOf, decadesOf, quantileOf, type Column } from './histograms.ts'
 import type { Answered } from '../pages/query/query-answers.ts'
 import { shortNumber, timeText } from '../text.ts'
-import { colorNamed } from '../browser/theme.ts'
-import { drawCells, fitted, inChosenZone, timeTicks, zoomBy } from './canvas.ts'
+import { colorNamed, onThemeChange } from '../browser/theme.ts'
+import { drawCells, fitted, inChosenZone, plainAxis, tallPx, timeAxis, zoomBy } from './canvas.ts'
+import styles from './graph-plot.module.css'
 
 export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: number, endMs: number) => void }) {
   const place = useRef<HTMLDivElement>(null)
@@ -14,12 +15,13 @@ export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: nu
   latest.current = zoom
   const [pointed, setPointed] = useState<Column | null>(null)
   const columns = useMemo(() => columnsOf(answer.series), [answer])
+  const [themeChanges, setThemeChanges] = useState(0)
+  useEffect(() => onThemeChange(() => setThemeChanges((count) => count + 1)), [])
   useEffect(() => {
     const box = place.current
     if (box === null || columns.length === 0) return
     const { low, high, isLog } = boundsOf(columns)
     const most = largest(columns.flatMap(({ fields }) => fields.map(({ count }) => count)))
-    const axis = { stroke: colorNamed('quiet'), grid: { stroke: colorNamed('rule'), width: 1 }, ticks: { stroke: colorNamed('rule') } }
     const halfMs = answer.stepMs / 2
     const within = (value: number): number => Math.max(low, Math.min(high, value))
     const cells = columns.flatMap(({ ms, fields }) =>
@@ -34,7 +36,7 @@ export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: nu
     const plot = new uPlot(
       {
         width: box.clientWidth,
-        height: Math.max(220, Math.min(420, window.innerHeight * 0.42)),
+        height: tallPx(),
         legend: { show: false },
         cursor: { drag: { x: true, y: false }, points: { show: false } },
         ...inChosenZone(),
@@ -43,10 +45,10 @@ export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: nu
           y: { distr: isLog ? 3 : 1, range: [low, high] },
         },
         axes: [
-          { ...axis, space: 80, values: timeTicks },
+          timeAxis(),
           {
-            ...axis,
-            size: 64,
+            ...plainAxis(),
+            size: 52,
             ...(isLog && { splits: () => decadesOf(low, high) }),
             values: (_plot, ticks) => ticks.map((tick) => (typeof tick === 'number' ? shortNumber(tick) : '')),
           },
@@ -67,13 +69,13 @@ export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: nu
       box,
     )
     return fitted(plot, box)
-  }, [columns])
+  }, [columns, themeChanges])
   const shown = pointed ?? columns.at(-1)
   return (
     <>
-      <div ref={place} class="graph" role="img" aria-label="Heat map of histograms; the line below has the numbers of one time" />
+      <div ref={place} class={styles.canvas} role="img" aria-label="Heat map of histograms; the line below has the numbers of one time" />
       {shown !== undefined && (
-        <p class="hint" role="status">
+        <p class="hint small" role="status">
           {timeText(shown.ms)}: half of the observations are below {shortNumber(quantileOf(shown, 0.5))}, 90 % below{' '}
           {shortNumber(quantileOf(shown, 0.9))}, 99 % below {shortNumber(quantileOf(shown, 0.99))}
         </p>

@@ -2,13 +2,15 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import { largest, smallest } from './extremes.ts'
-import { fitted, inChosenZone, timeTicks, zoomBy } from './canvas.ts'
+import { axisFont, fitted, inChosenZone, plainAxis, tallPx, timeAxis, zoomBy } from './canvas.ts'
 import { decimalSteps } from './decimal-steps.ts'
 import { stepsWithUnit, ticksWithUnit, valueText } from './values.ts'
 import type { Columns } from './columns.ts'
 import { colorOf } from './line-colors.ts'
 import { emphasize, lineWidth } from './line-width.ts'
 import { colorNamed, onThemeChange } from '../browser/theme.ts'
+import styles from './graph-plot.module.css'
+import { Tooltip, type Pointer } from './tooltip.tsx'
 
 export { colorOf }
 
@@ -38,7 +40,7 @@ export type PlotProps = Readonly<{
   pointed?: (at: number | null) => void
   /** Unit of the values, with Grafana's name. */
   unit?: string
-  /** Names of the lines. If they are given, the line under the pointer is named with its value. */
+  /** Names of the lines. The tooltip shows them beside the values. */
   names?: readonly string[]
   /** The line whose name is under the pointer in the legend. */
   named?: number | null
@@ -66,14 +68,14 @@ export function Plot({
   names,
   label,
 }: PlotProps) {
-  const [near, setNear] = useState<Near | null>(null)
+  const [near, setNear] = useState<Pointer | null>(null)
   const shown = useRef<uPlot | null>(null)
   const [at, setAt] = useState<number | null>(null)
   const place = useRef<HTMLDivElement>(null)
   const [colorsOf, setColorsOf] = useState(0)
   useEffect(() => onThemeChange(() => setColorsOf((count) => count + 1)), [])
-  const latest = useRef({ zoom, pointed, names, unit })
-  latest.current = { zoom, pointed, names, unit }
+  const latest = useRef({ zoom, pointed, unit })
+  latest.current = { zoom, pointed, unit }
   /** Position of the pointer, because a new graph does not know it. */
   const pointer = useRef<Readonly<{ left: number; top: number }> | null>(null)
   /** The time selected by keys, because several keys may be pressed before the page is updated. */
@@ -84,14 +86,17 @@ export function Plot({
     const plot = new uPlot(
       {
         width: box.clientWidth,
-        height: heightPx ?? Math.max(220, Math.min(420, window.innerHeight * 0.42)),
+        height: heightPx ?? tallPx(),
+        padding: [10, 16, 0, 0],
         legend: { show: false },
         cursor: {
+          y: false,
           drag: { x: latest.current.zoom !== undefined, y: false },
           focus: { prox: matchMedia('(pointer: coarse)').matches ? 48 : 16 },
-          points: { size: 6 },
+          points: { size: 7 },
         },
-        focus: { alpha: 0.25 },
+        // A stacked area would shine through dimmed areas below it
+        focus: { alpha: isStacked ? 0.98 : 0.3 },
         ...inChosenZone(),
         scales: {
           x: { min: startMs / 1000, max: endMs / 1000 },
@@ -100,13 +105,20 @@ export function Plot({
         axes: axesOf(() => latest.current.unit),
         series: seriesOf(data, lineStyles, isStacked, only),
         hooks: {
-          drawClear: [(self) => drawShades(self, shades ?? [], { bad: colorNamed('bad'), waiting: colorNamed('waiting') })],
-          draw: [(self) => threshold !== null && drawThreshold(self, threshold, latest.current.unit, colorNamed('bad'))],
+          drawAxes: [
+            (self) => drawShades(self, shades ?? [], { bad: colorNamed('bad'), waiting: colorNamed('waiting') }),
+            // Stacked areas all reach down to zero, so each goes behind the previous ones
+            ({ ctx }) => isStacked && (ctx.globalCompositeOperation = 'destination-over'),
+          ],
+          draw: [
+            ({ ctx }) => (ctx.globalCompositeOperation = 'source-over'),
+            (self) => threshold !== null && drawThreshold(self, threshold, latest.current.unit, colorNamed('bad')),
+          ],
           setCursor: [
             (self) => {
               const { left = -1, top = -1 } = self.cursor
               pointer.current = left < 0 ? null : { left, top }
-              setNear(latest.current.names === undefined ? null : nearOf(self, data))
+              setNear(pointerOf(self))
               if (latest.current.pointed === undefined) return
               reached.current = self.cursor.idx ?? null
               setAt(reached.current)
@@ -128,7 +140,6 @@ export function Plot({
   useEffect(() => shown.current?.setSeries(named === null ? null : named + 1, { focus: true }), [named])
   // The unit becomes known later, so only the axis is redrawn
   useEffect(() => shown.current?.redraw(false, true), [unit])
-  if (pointed === undefined) return <div ref={place} class="graph" role="img" aria-label={label} />
   const last = data[0].length - 1
   const move = (event: KeyboardEvent): void => {
     const step = { ArrowLeft: -1, ArrowRight: 1, PageDown: -10, PageUp: 10, Home: -Infinity, End: Infinity }[event.key]
@@ -138,42 +149,36 @@ export function Plot({
     reached.current = next
     if (shown.current !== null) pointAt(shown.current, next)
   }
+  const slider = {
+    role: 'slider',
+    tabIndex: 0,
+    'aria-valuemin': 0,
+    'aria-valuemax': Math.max(0, last),
+    'aria-valuenow': at ?? last,
+    'aria-valuetext': pointedText,
+  } as const
+  // A cursor that keys have placed would otherwise stay for good
+  const leave = (): void => void (place.current?.matches(':hover') || shown.current?.setCursor({ left: -10, top: -10 }))
   return (
-    <div class="pointed-plot">
-      <div
-        ref={place}
-        class="graph"
-        role="slider"
-        tabIndex={0}
-        aria-label={label}
-        aria-valuemin={0}
-        aria-valuemax={Math.max(0, last)}
-        aria-valuenow={at ?? last}
-        aria-valuetext={pointedText}
-        onKeyDown={move}
-      />
-      {near !== null && (
-        <p
-          class={`line-tip small ${near.isRight ? 'flipped' : ''}`}
-          style={{ left: `${near.leftPx}px`, top: `${near.topPx}px` }}
-          aria-hidden="true"
-        >
-          <b>{valueText(near.value, unit)}</b> {names?.[near.line] ?? ''}
-        </p>
+    <div data-plot>
+      {pointed === undefined ? (
+        <div ref={place} class={styles.canvas} role="img" aria-label={label} />
+      ) : (
+        <div ref={place} class={styles.canvas} {...slider} aria-label={label} onKeyDown={move} onBlur={leave} />
       )}
+      {near !== null && <Tooltip pointer={near} {...{ data, only, names, lineStyles, unit }} />}
     </div>
   )
 }
 
 /** @param unit is called for each drawing, because the unit may become known later. */
 function axesOf(unit: () => string): uPlot.Axis[] {
-  const [ink, rule] = [colorNamed('quiet'), colorNamed('rule')]
-  const axis = { stroke: ink, grid: { stroke: rule, width: 1 }, ticks: { stroke: rule, width: 1 }, font: '12px system-ui, sans-serif' }
   return [
-    { ...axis, space: 80, values: timeTicks },
+    timeAxis(),
     {
-      ...axis,
-      size: (_plot, texts) => Math.max(unit() === '' ? 64 : 80, 20 + 7.2 * largest((texts ?? []).map((text) => text.length))),
+      ...plainAxis(),
+      space: 40,
+      size: (_plot, texts) => Math.max(36, 12 + 6.6 * largest((texts ?? []).map((text) => text.length))),
       incrs: () => stepsWithUnit(unit()) ?? decimalSteps,
       values: (_plot, ticks) => ticksWithUnit(ticks, unit()),
     },
@@ -181,13 +186,16 @@ function axesOf(unit: () => string): uPlot.Axis[] {
 }
 
 function seriesOf(data: Columns, lineStyles: PlotProps['lineStyles'], isStacked: boolean, only: number | null): uPlot.Series[] {
+  const surface = colorNamed('raised')
+  const isAlone = only !== null || data.length === 2
   return [
     {},
     ...data.slice(1).map((_, i) => ({
       stroke: colorOf(lineStyles?.[i]?.color ?? i),
       width: lineWidth,
       ...(lineStyles?.[i]?.isDashed === true && { dash: [5, 4] }),
-      ...(isStacked && { fill: `${colorOf(i)}55` }),
+      ...(isAlone && { fill: `${colorOf(lineStyles?.[i]?.color ?? i)}14` }),
+      ...(isStacked && { fill: `color-mix(in srgb, ${colorOf(i)} 40%, ${surface})` }),
       spanGaps: false,
       show: only === null || only === i,
       points: { show: (self: uPlot, series: number) => isLonely(self.data[series]!) },
@@ -198,18 +206,11 @@ function seriesOf(data: Columns, lineStyles: PlotProps['lineStyles'], isStacked:
 const pointAt = (plot: uPlot, index: number): void =>
   plot.setCursor({ left: plot.valToPos(plot.data[0][index]!, 'x'), top: plot.over.clientHeight / 2 })
 
-/** The line under the pointer, and the position of its name. */
-type Near = Readonly<{ line: number; value: number; leftPx: number; topPx: number; isRight: boolean }>
-
-function nearOf(plot: uPlot, data: Columns): Near | null {
-  const { idx, left = -1, top = -1 } = plot.cursor
-  const line = plot.series.findIndex((series, i) => i > 0 && (series as { _focus?: boolean })._focus === true) - 1
-  // If there is only one line, the pointer does not have to be near it
-  const at = line >= 0 ? line : plot.series.length === 2 ? 0 : -1
-  const value = at < 0 || typeof idx !== 'number' || left < 0 ? null : data[at + 1]?.[idx]
-  if (typeof value !== 'number') return null
-  const isRight = left > plot.over.clientWidth / 2
-  return { line: at, value, leftPx: plot.over.offsetLeft + left, topPx: plot.over.offsetTop + Math.max(0, top), isRight }
+function pointerOf({ cursor: { idx, left = -1, top = -1 }, series, over }: uPlot): Pointer | null {
+  const line = series.findIndex((one, i) => i > 0 && (one as { _focus?: boolean })._focus === true) - 1
+  return typeof idx !== 'number' || left < 0
+    ? null
+    : { area: over, leftPx: left, topPx: Math.max(0, top), at: idx, line: line < 0 ? null : line }
 }
 
 /** Whether all points have gaps around them, so that no line would be visible. */
@@ -264,11 +265,11 @@ function drawShades(plot: uPlot, shades: readonly Shade[], colorsOf: Readonly<Re
     const right = Math.min(bbox.left + bbox.width, plot.valToPos(toMs / 1000, 'x', true))
     if (right <= left) continue
     ctx.fillStyle = colorsOf[kind]
-    ctx.globalAlpha = 0.16
+    ctx.globalAlpha = 0.13
     ctx.fillRect(left, bbox.top, Math.max(2, right - left), bbox.height)
     // A short time is only a faint line, so firing also gets a solid mark
     ctx.globalAlpha = 1
-    if (kind === 'bad') ctx.fillRect(left, bbox.top, Math.max(3 * devicePixelRatio, right - left), 6 * devicePixelRatio)
+    if (kind === 'bad') ctx.fillRect(left, bbox.top, Math.max(3 * devicePixelRatio, right - left), 4 * devicePixelRatio)
   }
   ctx.restore()
 }
@@ -285,9 +286,16 @@ function drawThreshold(plot: uPlot, threshold: number, unit: string, color: stri
   ctx.moveTo(bbox.left, y)
   ctx.lineTo(bbox.left + bbox.width, y)
   ctx.stroke()
-  ctx.font = `${12 * devicePixelRatio}px system-ui, sans-serif`
+  // The value stands on a filled tag, because lines may cross it
+  const px = devicePixelRatio
+  const text = valueText(threshold, unit)
+  ctx.font = axisFont.replace(/\d+/, (size) => String(Number(size) * px))
+  ctx.beginPath()
+  ctx.roundRect(bbox.left + 4 * px, y - 8 * px, ctx.measureText(text).width + 10 * px, 16 * px, 4 * px)
+  ctx.fill()
+  ctx.fillStyle = colorNamed('raised')
   ctx.textAlign = 'left'
-  ctx.textBaseline = 'bottom'
-  ctx.fillText(valueText(threshold, unit), bbox.left + 4 * devicePixelRatio, y - 2 * devicePixelRatio)
+  ctx.textBaseline = 'middle'
+  ctx.fillText(text, bbox.left + 9 * px, y + px / 2)
   ctx.restore()
 }

@@ -45,6 +45,8 @@ export function useAddress(): Address {
     const read = (): void => setAddress(readAddress())
     addEventListener('popstate', read)
     changed.addEventListener('change', read)
+    // The effects of children run first, and may have changed the address
+    if (readAddress().parameters.toString() !== address.parameters.toString()) read()
     return () => {
       removeEventListener('popstate', read)
       changed.removeEventListener('change', read)

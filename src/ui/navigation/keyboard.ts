@@ -35,7 +35,7 @@ export function useKeyboard(commands: Readonly<{ palette: () => void; help: () =
       if (page !== undefined) return go(page)
       if (event.key === '?') return latest.current.help()
       if (event.key !== '/') return
-      const field = document.querySelector<HTMLElement>('main [type=search], main textarea, main .editor:not([hidden])')
+      const field = document.querySelector<HTMLElement>('main [type=search], main textarea, main [data-editor]:not([hidden])')
       if (field === null) return
       event.preventDefault()
       const inside = field.shadowRoot?.querySelector<HTMLElement>('[contenteditable]')

@@ -1,15 +1,30 @@
 // /query: panels with one or more expressions each. URLs are compatible with Prometheus: g0.expr, g0.tab, g0.range_input, g0.end_input …; a
 // panel with several expressions repeats g0.expr.
+import { Check, Link, Plus } from 'lucide'
+import { useState } from 'preact/hooks'
 import { go, useAddress } from '../navigation/address.ts'
 import { largest } from '../graphs/extremes.ts'
 import { useLater } from '../navigation/later.ts'
-import { Panel, type PanelValues } from './query/query-panel.tsx'
+import { Panel } from './query/query-panel.tsx'
+import { defaultRange, fixedRange, rangeValues, readRange, type PanelValues } from './query/query-range.ts'
 import { Button } from '../design/button.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import { copyText } from '../browser/copy.ts'
+import { nowMs } from '../server/clock.ts'
 
 /** Whether the server redirected here from a URL of Prometheus 2, which notifications contain. */
 const linkedExpr = performance.getEntriesByType('navigation').some((entry) => (entry as PerformanceNavigationTiming).redirectCount > 0)
   ? new URLSearchParams(location.search).get('g0.expr')
   : null
+
+const rangeIn = (parameters: URLSearchParams, panel: number) => readRange((name) => parameters.get(`g${panel}.${name}`) ?? '')
+
+function write(parameters: URLSearchParams, panel: number, values: PanelValues): void {
+  for (const [name, value] of Object.entries(values)) {
+    parameters.delete(`g${panel}.${name}`)
+    for (const one of [value ?? []].flat()) parameters.append(`g${panel}.${name}`, one)
+  }
+}
 
 export default function QueryPage() {
   const { parameters } = useAddress()
@@ -25,19 +40,23 @@ export default function QueryPage() {
     const next = new URLSearchParams(location.search)
     // The empty panel of a new page is not in the URL yet
     if (numbers.size === 0 && panel > 0) next.set('g0.expr', '')
-    for (const [name, value] of Object.entries(values)) {
-      next.delete(`g${panel}.${name}`)
-      if (value !== null) for (const one of typeof value === 'string' ? [value] : value) next.append(`g${panel}.${name}`, one)
-    }
+    write(next, panel, values)
+    // Panels without a range would take the one that was just chosen for this panel
+    if ('range_input' in values && !replace)
+      for (const other of panels) if (rangeIn(next, other) === null) write(next, other, rangeValues(defaultRange, nowMs()))
     go('query', next, replace)
   }
   const remove = (panel: number): void => {
     const next = new URLSearchParams([...new URLSearchParams(location.search)].filter(([name]) => !name.startsWith(`g${panel}.`)))
     go('query', next)
   }
+  const last = largest(panels)
+  const add = (): void => set(last + 1, { expr: '', ...rangeValues(rangeIn(parameters, last) ?? defaultRange, nowMs()) })
   return (
     <>
-      <h1 class="unseen">Query</h1>
+      <PageHeader title="Query">
+        <CopyLink panels={panels} />
+      </PageHeader>
       {isLinked && OfAlert !== null && <OfAlert expr={linkedExpr} />}
       {panels.map((panel) => (
         <Panel
@@ -48,7 +67,27 @@ export default function QueryPage() {
           remove={panels.length > 1 ? () => remove(panel) : null}
         />
       ))}
-      <Button onClick={() => set(largest(panels) + 1, { expr: '' })}>+ Add a panel</Button>
+      <Button icon={Plus} onClick={add}>
+        Add panel
+      </Button>
     </>
+  )
+}
+
+/** Copies the URL with the displayed time, because `now` would change until someone opens it. */
+function CopyLink({ panels }: Readonly<{ panels: readonly number[] }>) {
+  const [isCopied, setCopied] = useState(false)
+  const copy = async (): Promise<void> => {
+    const url = new URL(location.href)
+    const now = nowMs()
+    for (const panel of panels)
+      write(url.searchParams, panel, rangeValues(fixedRange(rangeIn(url.searchParams, panel) ?? defaultRange, now), now))
+    setCopied(await copyText(url.href))
+    window.setTimeout(() => setCopied(false), 2_000)
+  }
+  return (
+    <Button icon={isCopied ? Check : Link} title="A link with the absolute time range" onClick={() => void copy()}>
+      {isCopied ? 'Copied' : 'Copy link'}
+    </Button>
   )
 }

@@ -1,8 +1,9 @@
 // The input field for an expression. It is a plain text field until the editor has been loaded, or for good if loading fails.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Editor } from '../queries/editor.ts'
+import styles from './expression.module.css'
 
-const hint = 'Expression, such as up or sum by (job) (rate(http_requests_total[5m]))'
+const hint = 'Enter a PromQL expression'
 
 type Props = Readonly<{
   text: string
@@ -61,8 +62,8 @@ export function Expression(props: Props) {
   // Typed text is in the editor already. Setting it again, a moment later, could undo the newest letters
   useEffect(() => editor.current?.setText(latest.current.text), [version])
   return (
-    <>
-      <div ref={place} class="editor" hidden={!isOpen} />
+    <div class={styles.expression}>
+      <div ref={place} data-editor hidden={!isOpen} />
       {!isOpen && (
         <textarea
           ref={field}
@@ -81,6 +82,6 @@ export function Expression(props: Props) {
           }}
         />
       )}
-    </>
+    </div>
   )
 }

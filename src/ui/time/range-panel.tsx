@@ -9,7 +9,7 @@ import { timeText, zoneText } from '../text.ts'
 import { Calendar } from './calendar.tsx'
 import styles from './range-panel.module.css'
 import { calendarRanges, endText, rangeText, readEnd } from './range-text.ts'
-import type { TimeRange } from './range.ts'
+import { resolveRange, type TimeRange } from './range.ts'
 import type { PanelProps } from './time-picker.tsx'
 import { timeOf } from './times.ts'
 
@@ -18,12 +18,15 @@ const presets: readonly TimeRange[] = [...lengths.map((length) => ({ from: `now-
 
 export function RangePanel({ range, set, move }: PanelProps) {
   const now = nowMs()
+  // `now-1d` is the same as `now-24h`
+  const isChosen = (preset: TimeRange): boolean =>
+    preset.to === range.to && resolveRange(preset, now).startMs === resolveRange(range, now).startMs
   return (
     <div class={styles.panel}>
       <div class={styles.presets}>
         <MenuItems>
           {presets.map((preset) => (
-            <MenuItem key={preset.from} isChosen={preset.from === range.from && preset.to === range.to} onClick={() => set(preset)}>
+            <MenuItem key={preset.from} isChosen={isChosen(preset)} onClick={() => set(preset)}>
               {rangeText(preset, now)}
             </MenuItem>
           ))}
@@ -58,7 +61,8 @@ function TypedRange({ range, set }: Omit<PanelProps, 'move'>) {
       {label}
       <input
         value={typed[name]}
-        aria-invalid={hasTried && ms === null}
+        spellcheck={false}
+        aria-invalid={hasTried && (isUnreadable ? ms === null : problem !== '')}
         onInput={(event) => setTyped({ ...typed, [name]: event.currentTarget.value })}
         onKeyDown={(event) => event.key === 'Enter' && (event.preventDefault(), apply())}
       />
@@ -71,7 +75,7 @@ function TypedRange({ range, set }: Omit<PanelProps, 'move'>) {
         first={dayOf(startMs)}
         last={dayOf(endMs)}
         today={dayOf(now)}
-        choose={(first, last) => setTyped({ from: `${first} 00:00:00`, to: `${last} 23:59:59` })}
+        choose={(first, last) => setTyped({ from: `${first} 00:00:00`, to: last === dayOf(now) ? 'now' : `${last} 23:59:59` })}
       />
       {field('From', 'from', startMs)}
       {field('Until', 'to', endMs)}

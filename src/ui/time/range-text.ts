@@ -19,7 +19,7 @@ export function endText(end: string): string {
 
 /** The end of a range as the address has it; null if the text is not a time. A day without a time includes the whole day. */
 export function readEnd(text: string, isEnd: boolean): string | null {
-  const typed = text.trim()
+  const typed = text.trim().replace(/(?<=^| )\d:/, '0$&')
   if (typed.startsWith('now')) return timeOf(typed, 0, isEnd) === null ? null : typed
   const withTime = isEnd && /^\d{4}-\d\d-\d\d$/.test(typed) ? `${typed} 23:59:59` : typed
   // Other formats must have a zone, or be milliseconds. Browsers would read almost any text as a date

@@ -1,6 +1,7 @@
 // The time range of a page. The range that the user has chosen last goes along to other pages in the same tab.
-import { useEffect } from 'preact/hooks'
+import { useEffect, useRef } from 'preact/hooks'
 import { go, readAddress, useAddress } from '../navigation/address.ts'
+import { readDuration } from '../text.ts'
 import { timeOf } from './times.ts'
 
 /** Both ends as Grafana writes them: `now-6h`, `now/d` or milliseconds. */
@@ -11,6 +12,31 @@ export const rangeBetween = (startMs: number, endMs: number): TimeRange => ({
   from: String(Math.round(startMs)),
   to: String(Math.round(endMs)),
 })
+
+/** A range that ends now, in the largest unit that divides its length. */
+export function lastRange(lengthMs: number): TimeRange {
+  const seconds = Math.max(1, Math.round(lengthMs / 1000))
+  const [unit, size] = Object.entries({ d: 86_400, h: 3_600, m: 60, s: 1 }).find(([, one]) => seconds % one === 0)!
+  return { from: `now-${seconds / size}${unit}`, to: 'now' }
+}
+
+/** For addresses with a length such as `1h30m`, and an end, which is null for now. Null if the length is no duration. */
+export function rangeOfLength(length: string, endMs: number | null): TimeRange | null {
+  const lengthMs = readDuration(length)
+  if (lengthMs === null) return null
+  if (endMs !== null) return rangeBetween(endMs - lengthMs, endMs)
+  return /^\d+[mhdw]$/.test(length) ? { from: `now-${length}`, to: 'now' } : lastRange(lengthMs)
+}
+
+/** Moves the ends by shares of the range's length. A range that would reach the present ends now, and keeps following the clock. */
+export function movedRange(range: TimeRange, startBy: number, endBy: number, nowMs: number): TimeRange {
+  const { startMs, endMs } = resolveRange(range, nowMs)
+  const [fromMs, toMs] = [startMs + startBy * (endMs - startMs), endMs + endBy * (endMs - startMs)]
+  const lengthMs = toMs - fromMs
+  // The clock advances between a step back and a step forward
+  if (toMs < nowMs - lengthMs / 20 || endMs > nowMs) return rangeBetween(fromMs, toMs)
+  return lastRange(lengthMs < 600_000 ? lengthMs : Math.round(lengthMs / 60_000) * 60_000)
+}
 
 /** An end that cannot be read is now, and such a start is six hours earlier. */
 export function resolveRange({ from, to }: TimeRange, nowMs: number): ResolvedRange {
@@ -32,9 +58,11 @@ export function carriedRange(): TimeRange | null {
   }
 }
 
-export function carryRange({ from, to }: TimeRange): void {
+/** @param range null: pages use their own defaults again. */
+export function carryRange(range: TimeRange | null): void {
   try {
-    sessionStorage.setItem(storageKey, `${from}\n${to}`)
+    if (range === null) sessionStorage.removeItem(storageKey)
+    else sessionStorage.setItem(storageKey, `${range.from}\n${range.to}`)
   } catch {
     // The range then applies to this page alone
   }
@@ -54,16 +82,35 @@ function writeRange({ from, to }: TimeRange, replace: boolean): void {
  */
 export function useTimeRange(otherwise: TimeRange, takesCarried = true): [TimeRange, (range: TimeRange) => void] {
   const { parameters } = useAddress()
-  const isInAddress = parameters.has('from') || parameters.has('to')
-  // Only on arrival, because the browser's back button must be able to return to an address without a range
-  const carried = !isInAddress && takesCarried && history.state?.hasDefaultRange !== true ? carriedRange() : null
+  const own = { from: parameters.get('from') ?? otherwise.from, to: parameters.get('to') ?? otherwise.to }
+  const [range, set] = useCarriedRange(parameters.has('from') || parameters.has('to') ? own : null, writeRange, takesCarried)
+  return [range ?? otherwise, set]
+}
+
+/**
+ * Like `useTimeRange`, for addresses with other parameters. The range is null where the page's default applies.
+ * @param own the range in the address.
+ * @param write puts a range into the address, as a new entry of the browser's history or in place of the present one.
+ */
+export function useCarriedRange(
+  own: TimeRange | null,
+  write: (range: TimeRange, replace: boolean) => void,
+  takesCarried = true,
+): [TimeRange | null, (range: TimeRange) => void] {
+  // The browser's back button must be able to return to an address without a range
+  const isBackAtDefault = own === null && history.state?.hasDefaultRange === true
+  const carried = own === null && takesCarried && !isBackAtDefault ? carriedRange() : null
+  const hasArrived = useRef(false)
   useEffect(() => {
-    if (carried !== null) writeRange(carried, true)
-  }, [carried === null])
+    if (carried !== null) write(carried, true)
+    // A range that the back button has undone must not go along. That of a link was not chosen by the user
+    else if (isBackAtDefault || (own !== null && hasArrived.current)) carryRange(own)
+    hasArrived.current = true
+  }, [own?.from, own?.to, carried === null])
   const set = (range: TimeRange): void => {
-    if (!isInAddress) history.replaceState({ hasDefaultRange: true }, '')
+    if (own === null) history.replaceState({ hasDefaultRange: true }, '')
     carryRange(range)
-    writeRange(range, false)
+    write(range, false)
   }
-  return [carried ?? { from: parameters.get('from') ?? otherwise.from, to: parameters.get('to') ?? otherwise.to }, set]
+  return [own ?? carried, set]
 }

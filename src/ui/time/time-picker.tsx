@@ -1,13 +1,13 @@
 // The one control for the time range of a page. Whatever can be selected by dragging in a graph can also be typed here.
 import { ChevronDown, ChevronLeft, ChevronRight, Clock, Undo2, ZoomOut } from 'lucide'
-import { useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import { Button, Joined } from '../design/button.tsx'
 import { Icon } from '../design/icon.tsx'
 import { Dropdown } from '../design/popover.tsx'
 import { useLater } from '../navigation/later.ts'
 import { nowMs } from '../server/clock.ts'
 import { rangeText } from './range-text.ts'
-import { rangeBetween, resolveRange, type TimeRange } from './range.ts'
+import { movedRange, type TimeRange } from './range.ts'
 import styles from './time-picker.module.css'
 
 export type RangeProps = Readonly<{ range: TimeRange; set: (range: TimeRange) => void }>
@@ -17,15 +17,16 @@ const isSame = (a: TimeRange | undefined, b: TimeRange): boolean => a?.from === 
 export function TimePicker({ range, set }: RangeProps) {
   const previous = usePrevious(range)
   const text = rangeText(range, nowMs())
-  /** Moves the ends by shares of the range's length. A range that would reach into the future ends now, and keeps following the clock. */
-  const move = (startBy: number, endBy: number): void => {
-    const now = nowMs()
-    const { startMs, endMs } = resolveRange(range, now)
-    const [fromMs, toMs] = [startMs + startBy * (endMs - startMs), endMs + endBy * (endMs - startMs)]
-    set(toMs < now - 1000 || endMs > now ? rangeBetween(fromMs, toMs) : lastRange(toMs - fromMs))
-  }
+  const move = (startBy: number, endBy: number): void => set(movedRange(range, startBy, endBy, nowMs()))
+  const group = useRef<HTMLSpanElement>(null)
+  const wasFocused = group.current?.contains(document.activeElement) === true
+  // Back disappears at the first range, and Later is disabled at the present. The keyboard must not lose its position then
+  useLayoutEffect(() => {
+    if (wasFocused && group.current!.querySelector(':focus:enabled') === null)
+      group.current!.querySelector<HTMLElement>('[aria-expanded]')!.focus()
+  }, [range.from, range.to])
   return (
-    <span class={styles.picker} role="group" aria-label="Time">
+    <span ref={group} class={styles.picker} role="group" aria-label="Time">
       {previous !== undefined && <Button icon={Undo2} label="Back to the previous range" onClick={() => set(previous)} />}
       <Joined>
         <Button class={styles.optional} icon={ChevronLeft} label="Earlier" onClick={() => move(-0.5, -0.5)} />
@@ -42,13 +43,6 @@ export function TimePicker({ range, set }: RangeProps) {
       </Joined>
     </span>
   )
-}
-
-/** A range that ends now, in the largest unit that divides its length. */
-function lastRange(lengthMs: number): TimeRange {
-  const seconds = Math.round(lengthMs / 1000)
-  const [unit, size] = Object.entries({ d: 86_400, h: 3_600, m: 60, s: 1 }).find(([, one]) => seconds % one === 0)!
-  return { from: `now-${seconds / size}${unit}`, to: 'now' }
 }
 
 /** The range before the present one. Returning to it, also by the browser's back button, uncovers the range before that. */

@@ -30,26 +30,36 @@ export function oneUnit(ms: number): string {
   return `${Math.max(1, Math.floor(ms / unitMs[unit]!))}${unit}`
 }
 
+/** A time as the addresses of Prometheus have it, in UTC. */
+export const inputTime = (ms: number): string => new Date(ms).toISOString().slice(0, 19).replace('T', ' ')
+
+/** Only years of four digits can be shown and typed. */
+const [timeMsMin, timeMsMax] = [Date.UTC(1001, 0), Date.UTC(9999, 0)]
+
 /** @param isEnd as an end, `now/d` means the end of the day. Null if the text is not a time. */
 export function timeOf(text: string, nowMs: number, isEnd: boolean): number | null {
+  const ms = parseTime(text, nowMs, isEnd)
+  return ms >= timeMsMin && ms <= timeMsMax ? ms : null
+}
+
+function parseTime(text: string, nowMs: number, isEnd: boolean): number {
   const trimmed = text.trim()
-  if (/^\d{9,}$/.test(trimmed)) return Number(trimmed)
+  if (/^-?\d{9,}$/.test(trimmed)) return Number(trimmed)
   if (!trimmed.startsWith('now')) {
-    const found = Date.parse(
+    return Date.parse(
       /^\d{4}-\d\d-\d\d( \d\d:\d\d(:\d\d)?)?$/.test(trimmed)
         ? `${trimmed.replace(' ', 'T')}${trimmed.length === 10 ? 'T00:00' : ''}Z`
         : trimmed,
     )
-    return Number.isNaN(found) ? null : found
   }
   const steps = trimmed.slice(3)
-  if (!/^([-+]\d*[smhdwMy]|\/f?[smhdwMy])*$/.test(steps)) return null
+  if (!/^([-+]\d*[smhdwMy]|\/f?[smhdwMy])*$/.test(steps)) return NaN
   let ms = nowMs
   for (const [step, sign, count, unit] of steps.matchAll(/([-+/])f?(\d*)([smhdwMy])/g)) {
     if (step.startsWith('/')) ms = edgeOf(ms, unit!, isEnd)
     else ms = moved(ms, (sign === '-' ? -1 : 1) * Number(count === '' ? 1 : count), unit!)
   }
-  return Number.isNaN(ms) ? null : ms
+  return ms
 }
 
 /** Applies `change` to the calendar and clock of the chosen time zone, which it gets as the UTC fields of a date. */

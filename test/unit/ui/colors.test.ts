@@ -15,5 +15,5 @@ const contrast = (a, b) => {
 }
 
 it.each(colors)('%s has enough contrast on light and dark panels', (color) => {
-  for (const ground of ['#ffffff', '#1c2024']) expect(contrast(color, ground)).toBeGreaterThan(3)
+  for (const ground of ['#ffffff', '#f7f6f3', '#1b1a18', '#242220']) expect(contrast(color, ground)).toBeGreaterThan(3)
 })

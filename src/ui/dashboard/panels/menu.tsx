@@ -2,7 +2,7 @@
 import type { PanelData } from '../../../../protocols/http/dashboards.ts'
 import { download } from '../../browser/download.ts'
 import { Button } from '../../design/button.tsx'
-import { inputTime } from '../../parts/time-range.tsx'
+import { inputTime } from '../../time/times.ts'
 import { queryLink } from '../../text.ts'
 import { csvOf } from '../csv.ts'
 import type { Shown } from '../queries.ts'

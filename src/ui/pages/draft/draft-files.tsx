@@ -1,12 +1,15 @@
 // A drafted rule as files to copy. The server writes the unit test, from the samples of a time at which the rule fired.
+import { Check, Copy } from 'lucide'
 import { useState } from 'preact/hooks'
 import { copyText } from '../../browser/copy.ts'
 import { useApiState } from '../../server/load.ts'
 import { Button } from '../../design/button.tsx'
+import { Segments } from '../../design/choices.tsx'
 import { seriesText } from '../../text.ts'
 import type { Firing } from './draft-results.tsx'
 import { prometheusRule, ruleFile, type DraftRule } from './draft-rule.ts'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
+import styles from './draft-results.module.css'
 
 const hints = {
   'Rule file': 'Save it in a file that rule_files of prometheus.yml names, and reload the server.',
@@ -22,35 +25,32 @@ export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing |
   const parameters = { rules: ruleFile(rule), time: String((firing?.firedAtMs ?? 0) / 1000), alert: seriesText(firing?.labels ?? {}) }
   const test = useApiState<string>(isTest && firing !== undefined ? 'api/promhive/backtest/unit_test' : '', parameters)
   const text = isTest ? (test.answer?.data ?? '') : kind === 'Rule file' ? ruleFile(rule) : prometheusRule(rule)
+  const isCopied = text !== '' && copied === text
   return (
     <section>
-      <h2>Use it</h2>
-      <div class="panel">
+      <h2>Export</h2>
+      <div class="box">
         <div class="bar">
-          <span class="tabs" role="group" aria-label="Show as">
-            {(Object.keys(hints) as Kind[]).map((one) => (
-              <Button key={one} aria-pressed={kind === one} onClick={() => setKind(one)}>
-                {one}
-              </Button>
-            ))}
-          </span>
-          <Button disabled={text === ''} onClick={() => void copyText(text).then((isCopied) => setCopied(isCopied ? text : ''))}>
-            Copy
+          <Segments label="Show as" value={kind} choose={setKind} options={(Object.keys(hints) as Kind[]).map((one) => [one, one])} />
+          <Button
+            class="push"
+            icon={isCopied ? Check : Copy}
+            disabled={text === ''}
+            onClick={() => void copyText(text).then((isDone) => setCopied(isDone ? text : ''))}
+          >
+            <span aria-live="polite">{isCopied ? 'Copied' : 'Copy'}</span>
           </Button>
-          <span class="hint" role="status">
-            {text !== '' && copied === text && 'Copied.'}
-          </span>
         </div>
         {isTest && firing === undefined && (
-          <p>A unit test is made from a time at which the rule fired. Choose a longer time or another threshold.</p>
+          <p>A unit test is made from a time at which the rule fired. Choose a longer time range or another threshold.</p>
         )}
         <LoadBoundary of={[test]} />
         {text !== '' && (
           <>
-            <pre class="file" tabIndex={0} role="region" aria-label={kind}>
+            <pre class={styles.file} tabIndex={0} role="region" aria-label={kind}>
               {text}
             </pre>
-            <p class="hint">{hints[kind]}</p>
+            <p class="hint small">{hints[kind]}</p>
           </>
         )}
       </div>

@@ -1,4 +1,5 @@
 // The fields of a drafted rule. A comparison with a number at the end of its expression has fields of its own.
+import { FlaskConical, Plus, X } from 'lucide'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { Button } from '../../design/button.tsx'
@@ -6,8 +7,10 @@ import { Choice } from '../../design/choices.tsx'
 import { Expression } from '../../parts/expression.tsx'
 import { compared, renamed, type DraftRule, type Pairs } from './draft-rule.ts'
 import { useForm } from '../../browser/drafts.ts'
+import styles from './draft-form.module.css'
 
-const operators = ['>', '>=', '<', '<=', '==', '!='].map((operator) => [operator, `is ${operator}`] as const)
+const operatorNames = { '>': 'Above', '>=': 'At least', '<': 'Below', '<=': 'At most', '==': 'Equal to', '!=': 'Not equal to' }
+const operators = Object.entries(operatorNames).map(([operator, name]) => [operator, `${name} (${operator})`] as const)
 /** In place of an operator: every series of the query is an alert. */
 const anyResult = ''
 
@@ -46,7 +49,6 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
     <label>
       {text}
       <input
-        class="short"
         value={rule[field]}
         placeholder="0s"
         pattern="\s*(0|(\d+(ms|[smhdwy]))+)\s*"
@@ -58,7 +60,7 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
   return (
     <form
       id="draft"
-      class="panel draft"
+      class="box"
       onSubmit={(event) => {
         event.preventDefault()
         discard()
@@ -66,7 +68,8 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
         submit(ruleOf(rule))
       }}
     >
-      <div class="ask">
+      <div class={styles.query}>
+        <span aria-hidden="true">Query</span>
         <Expression
           text={query}
           version={0}
@@ -77,37 +80,37 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
           label="Query"
         />
       </div>
-      <div class="bar">
+      <div class={styles.fields}>
         <label>
-          Fire if it
-          <Choice value={operator} choose={(next) => change({ operator: next })} options={[...operators, [anyResult, 'has a result']]} />
+          Condition
+          <Choice value={operator} choose={(next) => change({ operator: next })} options={[...operators, [anyResult, 'Has a result']]} />
         </label>
         {operator !== anyResult && (
-          <input
-            class="threshold"
-            aria-label="Threshold"
-            placeholder="threshold"
-            required
-            pattern="[^,]*"
-            title="A number such as 0.9, without commas"
-            value={threshold}
-            onInput={(event) => change({ threshold: event.currentTarget.value })}
-          />
+          <label>
+            Threshold
+            <input
+              required
+              pattern="[^,]*"
+              title="A number such as 0.9, without commas"
+              value={threshold}
+              onInput={(event) => change({ threshold: event.currentTarget.value })}
+            />
+          </label>
         )}
-        {duration('for', 'for')}
-        {duration('keepFiringFor', 'keep firing for')}
-        <label>
+        {duration('for', 'For')}
+        {duration('keepFiringFor', 'Keep firing for')}
+        <label class={styles.wide}>
           Name
           <input value={rule.name} required onInput={(event) => change(renamed(rule, event.currentTarget.value))} />
         </label>
       </div>
-      <div class="columns">
+      <div class={styles.pairs}>
         <PairFields what="label" pairs={rule.labels} set={(labels) => change({ labels })} />
         <PairFields what="annotation" pairs={rule.annotations} set={(annotations) => change({ annotations })} />
       </div>
-      <button type="submit" class="main">
+      <Button type="submit" kind="primary" icon={FlaskConical}>
         Backtest
-      </button>
+      </Button>
     </form>
   )
 }
@@ -115,9 +118,9 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
 function PairFields({ what, pairs, set }: { what: 'label' | 'annotation'; pairs: Pairs; set: (pairs: Pairs) => void }) {
   return (
     <fieldset>
-      <legend>{what === 'label' ? 'Labels, which choose the route' : 'Annotations'}</legend>
+      <legend>{what === 'label' ? 'Labels' : 'Annotations'}</legend>
       {pairs.map(([name, value], i) => (
-        <div key={i} class="ask">
+        <div key={i} class={styles.pair}>
           <input
             aria-label={`Name of ${what} ${i + 1}`}
             value={name}
@@ -130,13 +133,11 @@ function PairFields({ what, pairs, set }: { what: 'label' | 'annotation'; pairs:
             value={value}
             onInput={(event) => set(pairs.with(i, [name, event.currentTarget.value]))}
           />
-          <Button aria-label={`Remove ${what} ${i + 1}`} onClick={() => set(pairs.toSpliced(i, 1))}>
-            ×
-          </Button>
+          <Button kind="plain" icon={X} label={`Remove ${what} ${i + 1}`} onClick={() => set(pairs.toSpliced(i, 1))} />
         </div>
       ))}
-      <Button kind="plain" onClick={() => set([...pairs, ['', '']])}>
-        + Add {what === 'label' ? 'a label' : 'an annotation'}
+      <Button kind="plain" isSmall icon={Plus} onClick={() => set([...pairs, ['', '']])}>
+        Add {what}
       </Button>
     </fieldset>
   )

@@ -1,12 +1,17 @@
 // What a backtest has found: when the alerts would have fired, and who would have been notified.
+import { BellOff, CircleCheck } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { AlertPeriod, Backtest, BacktestNotification, RuleBacktest } from '../../../../protocols/http/backtest.ts'
 import { Button } from '../../design/button.tsx'
+import { Summary } from '../../design/disclosure.tsx'
+import { Empty } from '../../design/empty.tsx'
+import { List } from '../../design/list.tsx'
 import { Table } from '../../design/table.tsx'
 import { Labels, Long } from '../../design/labels.tsx'
 import { State } from '../../design/state.tsx'
 import { clockText, countText, durationText, type LabelSet } from '../../text.ts'
 import { valueText } from '../../graphs/values.ts'
+import styles from './draft-results.module.css'
 
 export type Firing = AlertPeriod & Readonly<{ firedAtMs: number; labels: LabelSet }>
 
@@ -24,35 +29,45 @@ export function firingsOf({ alerts }: RuleBacktest): Firing[] {
     .sort((a, b) => a.firedAtMs - b.firedAtMs)
 }
 
-export function Firings({ rule, firings, endMs, unit }: { rule: RuleBacktest; firings: readonly Firing[]; endMs: number; unit: string }) {
+/** The result in one line. */
+export function Verdict({ rule, firings }: { rule: RuleBacktest; firings: readonly Firing[] }) {
   const onlyPending = rule.alerts.reduce((sum, { periods }) => sum + periods.length, 0) - firings.length
-  const [shown, setShown] = useState(shownAtFirst)
   const alerts = new Set(firings.map(({ labels }) => labels)).size
+  return (
+    <p class={styles.verdict}>
+      {firings.length === 0 ? (
+        <State of="good">It would not have fired.</State>
+      ) : (
+        <State of="bad">
+          It would have fired {times(firings.length)}
+          {alerts > 1 && `, for ${countText(alerts)} series`}.
+        </State>
+      )}
+      {onlyPending > 0 && ` It would have been pending without firing ${times(onlyPending)}.`}
+    </p>
+  )
+}
+
+export function Firings({ firings, endMs, unit }: { firings: readonly Firing[]; endMs: number; unit: string }) {
+  const [shown, setShown] = useState(shownAtFirst)
   return (
     <section>
       <h2>Alerts</h2>
-      <p>
-        {firings.length === 0 ? (
-          <State of="good">It would not have fired.</State>
-        ) : (
-          <State of="bad">
-            It would have fired {times(firings.length)}
-            {alerts > 1 && `, for ${countText(alerts)} series`}.
-          </State>
-        )}
-        {onlyPending > 0 && ` It would have been pending without firing ${times(onlyPending)}.`}
-      </p>
-      {firings.length > 0 && (
-        <ul class="cards">
+      {firings.length === 0 ? (
+        <Empty icon={CircleCheck} title="No alerts in this time range" />
+      ) : (
+        <List class={styles.events}>
           {firings.slice(0, shown).map(({ labels, firedAtMs, endedAtMs, value, annotations = {} }, i) => (
-            <li key={i} class="firing">
+            <li key={i} data-state="bad">
               <b>{clockText(firedAtMs)}</b>
               <span>
                 for {durationText((endedAtMs ?? endMs) - firedAtMs)}
                 {endedAtMs === null && ', and still firing'}
               </span>
-              {value !== undefined && <span class="quiet">value {valueText(Number(value.replace('Inf', 'Infinity')), unit)}</span>}
-              <Labels labels={labels} without={['alertname']} />
+              {value !== undefined && <span class="quiet push">value {valueText(Number(value.replace('Inf', 'Infinity')), unit)}</span>}
+              <div>
+                <Labels labels={labels} without={['alertname']} />
+              </div>
               {Object.entries(annotations).map(([name, text]) => (
                 <p key={name}>
                   <span class="quiet">{name}:</span> <Long text={text} />
@@ -60,15 +75,15 @@ export function Firings({ rule, firings, endMs, unit }: { rule: RuleBacktest; fi
               ))}
             </li>
           ))}
-        </ul>
+        </List>
       )}
       {firings.length > shown && shown < shownMax && (
         <p>
-          <Button onClick={() => setShown(shownMax)}>Show later ones</Button>
+          <Button onClick={() => setShown(shownMax)}>Show more</Button>
         </p>
       )}
       {firings.length > shown && shown === shownMax && (
-        <p class="hint">{countText(firings.length - shownMax)} more: drag across the graph to see a shorter time.</p>
+        <p class="hint">{countText(firings.length - shownMax)} more: drag across the graph to zoom in.</p>
       )}
     </section>
   )
@@ -81,17 +96,14 @@ export function Notifications({ notifications }: Pick<Backtest, 'notifications'>
   return (
     <section>
       <h2>Notifications</h2>
-      <p>
-        {count === 0 ? 'Nobody would have been notified' : `${countText(count)} would have been sent`}, with the current routes of {origin}.{' '}
-        <span class="quiet">Grouping, inhibition and time intervals apply; silences do not.</span>
-      </p>
+      {receivers.length === 0 && <Empty icon={BellOff} title="No notifications" />}
       {receivers.length > 0 && (
         <Table columns={['Receiver', '#Firing', '#Resolved']}>
           {receivers.flatMap(({ name, integrations }) =>
             (integrations.length > 0 ? integrations : [{ integration: 'without integrations', notifications: 0, resolved: 0 }]).map(
               (one) => (
                 <tr key={`${name} ${one.integration}`}>
-                  <td class="wraps">
+                  <td class="name">
                     <b>{name}</b> <span class="quiet">{one.integration}</span>
                   </td>
                   <td class="number">{countText(one.notifications - one.resolved)}</td>
@@ -102,14 +114,18 @@ export function Notifications({ notifications }: Pick<Backtest, 'notifications'>
           )}
         </Table>
       )}
+      <p class="hint small">
+        {count === 0 ? 'Nobody would have been notified' : `${countText(count)} would have been sent`}, with the current routes of {origin}.
+        Grouping, inhibition and time intervals apply; silences do not.
+      </p>
       {count > 0 && (
         <details>
-          <summary>{count > shownMax ? `The first ${shownMax}` : 'Each of them'}</summary>
-          <ul class="cards">
+          <Summary>{count > shownMax ? `The first ${shownMax} notifications` : 'All notifications'}</Summary>
+          <List class={styles.events}>
             {first.slice(0, shownMax).map((one, i) => (
               <Sent key={i} notification={one} />
             ))}
-          </ul>
+          </List>
         </details>
       )}
     </section>

@@ -23,7 +23,10 @@ export type Answered = Readonly<{
   warnings: readonly string[]
   infos: readonly string[]
   tookMs: number
+  /** The time of the first point. */
   startMs: number
+  /** The start of the requested range, which is less than a step earlier. */
+  rangeStartMs: number
   endMs: number
   stepMs: number
   isRange: boolean
@@ -94,6 +97,7 @@ export function useQueries(asked: Asked, isOff: boolean) {
       const scalar = isSeries ? null : String(data.result[1])
       return {
         ...range,
+        rangeStartMs: end - rangeMs,
         agoMs,
         expr,
         series,

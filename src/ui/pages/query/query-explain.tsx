@@ -7,6 +7,7 @@ import { countText, durationText, queryLink, valueCounts } from '../../text.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { WhereItRuns } from './query-plan.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
+import styles from './query-tree.module.css'
 
 export function Explain({ exprs, timeMs }: { exprs: readonly string[]; timeMs: number | null }) {
   return exprs.filter((expr) => expr.trim() !== '').map((expr) => <OneExpression key={expr} expr={expr} timeMs={timeMs} />)
@@ -17,7 +18,7 @@ function OneExpression({ expr, timeMs }: { expr: string; timeMs: number | null }
   return (
     <>
       {answer !== null && (
-        <ul class="tree">
+        <ul class={styles.tree}>
           <Part part={answer.data.whole} timeMs={timeMs} />
         </ul>
       )}
@@ -48,21 +49,24 @@ function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
   const found = loaded.answer
   return (
     <li>
-      <div class="part">
+      <div class={styles.part}>
         <a href={queryLink(type === 'matrix' ? `last_over_time(${text})` : text, 'table')} title={text}>
           <code class="name">{name}</code>
         </a>
         {found !== null && (
           <>
-            <State of={found.count === 0 ? 'bad' : 'good'}>{found.count === 0 ? 'nothing' : `${countText(found.count)} series`}</State>
-            <span class="quiet small">
-              {durationText(found.tookMs)}
+            <span class={styles.labels}>
               {found.labels.slice(0, 6).map(([label, values]) => (
-                <span key={label}>
-                  {' '}
-                  · {label} <b>{values}</b>
+                <span key={label} title={`Number of values of ${label}`}>
+                  {label} <b>{values}</b>
                 </span>
               ))}
+            </span>
+            <span class={styles.result}>
+              <State of={found.count === 0 ? 'bad' : 'good'} isBadge>
+                {found.count === 0 ? 'No series' : `${countText(found.count)} series`}
+              </State>
+              <span class="quiet small number">{durationText(found.tookMs)}</span>
             </span>
           </>
         )}

@@ -4,6 +4,7 @@ import type { RulesData } from '../../../../protocols/http/prometheus-responses.
 import { escapedRegex } from '../../alerts/matchers.ts'
 import { IncidentRows } from '../../incidents/incident-rows.tsx'
 import { incidentsApi, listLink } from '../../incidents/incident-text.ts'
+import { Notice } from '../../design/notice.tsx'
 import { useNow } from '../../server/clock.ts'
 import { useApi } from '../../server/load.ts'
 import { countText } from '../../text.ts'
@@ -22,13 +23,13 @@ export function OfAlert({ expr }: { expr: string }) {
   if (list === undefined) return null
   const firingFirst = list.incidents.toSorted((a, b) => Number(a.endMs !== null) - Number(b.endMs !== null))
   return (
-    <div class="notice">
-      <p>
+    <>
+      <Notice kind="info">
         The alert <b class="name">{names.join(', ')}</b> has this expression.{' '}
         {list.total === 0 && `It has no incidents in the last ${days} days.`}
         {list.total > shownMax && <a href={listLink({ search, last: `${days}d` })}>All {countText(list.total)} incidents</a>}
-      </p>
+      </Notice>
       <IncidentRows incidents={firingFirst.slice(0, shownMax)} now={now} />
-    </div>
+    </>
   )
 }

@@ -1,34 +1,40 @@
 // One panel of /query: its expressions, time range and results.
+import { ChartLine, CircleStop, ListTree, Play, Table2, X } from 'lucide'
 import type { ComponentProps } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { callApi, messageOf } from '../../server/api.ts'
-import { nowMs } from '../../server/clock.ts'
-import { copyText } from '../../browser/copy.ts'
+import { nowMs, useClockOffset } from '../../server/clock.ts'
 import { draft, keepDraft } from '../../browser/drafts.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { useLater } from '../../navigation/later.ts'
 import { Button } from '../../design/button.tsx'
-import { Choice } from '../../design/choices.tsx'
+import { Segments } from '../../design/choices.tsx'
+import { classes } from '../../design/classes.ts'
 import { Problem } from '../../design/notice.tsx'
 import { Expression } from '../../parts/expression.tsx'
 import { noteQuery } from '../../queries/query-history.ts'
-import type { SavedQueries } from '../../parts/saved-queries.tsx'
-import { inputTime, TimeRange } from '../../parts/time-range.tsx'
 import { readResolution, stepOf } from '../../graphs/resolution.ts'
 import { isOn } from '../../browser/settings.ts'
 import { countText, durationText, readDuration } from '../../text.ts'
-import { AddToDashboard } from './query-add.tsx'
+import { rangeBetween, useCarriedRange } from '../../time/range.ts'
+import { TimePicker } from '../../time/time-picker.tsx'
+import { Actions } from './query-actions.tsx'
 import { useQueries, type Asked } from './query-answers.ts'
+import { GraphOptions, isStackedIn, lowestOf } from './query-options.tsx'
+import { defaultRange, queriedTimes, rangeValues, readRange, type PanelValues } from './query-range.ts'
+import { Start } from './query-start.tsx'
 import type { DashboardVariables } from './query-variables.tsx'
 import { Results } from './query-results.tsx'
 import { LoadBoundary, Previous } from '../../parts/load-boundary.tsx'
+import styles from './query-panel.module.css'
 
-/** Lists are repeated parameters; null removes a parameter. */
-export type PanelValues = Readonly<Record<string, string | readonly string[] | null>>
-
-const tabs = ['graph', 'table', 'explain'] as const
-type Tab = (typeof tabs)[number]
-const letters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'
+const tabs = [
+  ['graph', 'Graph', ChartLine],
+  ['table', 'Table', Table2],
+  ['explain', 'Explain', ListTree],
+] as const
+type Tab = (typeof tabs)[number][0]
+const letterOf = (index: number): string => String.fromCharCode(65 + (index % 26))
 
 type PanelProps = {
   parameters: URLSearchParams
@@ -40,7 +46,7 @@ type PanelProps = {
 /** Parses the values of all versions of Prometheus: 0 and 1, or words. */
 function tabOf(text: string, isEmpty: boolean): Tab {
   if (text === '1') return 'table'
-  return tabs.find((tab) => tab === text) ?? (text === '' && isEmpty ? 'table' : 'graph')
+  return tabs.find(([tab]) => tab === text)?.[0] ?? (text === '' && isEmpty ? 'table' : 'graph')
 }
 
 export function Panel({ parameters, prefix, set, remove }: PanelProps) {
@@ -49,29 +55,28 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const exprs = all.length === 0 ? [''] : all
   const isEmpty = exprs.every((expr) => expr.trim() === '')
   const tab = tabOf(read('tab'), isEmpty)
-  const rangeText = read('range_input') || '1h'
-  const end = read('end_input') || read('moment_input')
   const { typed, version, write, replace, submit } = useTypedExpressions(prefix, exprs)
-  const rangeMs = readDuration(rangeText) ?? 3_600_000
-  const resolution = readResolution(read)
-  const asked: Asked = {
-    exprs,
-    isRange: tab === 'graph',
-    rangeMs,
-    endMs: end === '' ? null : Date.parse(end.endsWith('Z') ? end : `${end}Z`),
-    stepMs: stepOf(resolution, rangeMs),
-    compareMs: readDuration(read('compare')) ?? 0,
-  }
+  const [chosenRange, setRange] = useCarriedRange(readRange(read), (next, isReplaced) => set(rangeValues(next, nowMs()), isReplaced))
+  const range = chosenRange ?? defaultRange
+  const [runs, setRuns] = useState(0)
+  // A range such as Today grows with the clock, which must not start a query at each rendering
+  const { rangeMs, endMs } = useMemo(
+    () => queriedTimes(range, tab === 'graph', nowMs()),
+    [range.from, range.to, tab, exprs.join(), runs, useClockOffset()],
+  )
+  const stepMs = stepOf(readResolution(read), rangeMs)
+  const asked: Asked = { exprs, isRange: tab === 'graph', rangeMs, endMs, stepMs, compareMs: readDuration(read('compare')) ?? 0 }
   const queries = useQueries(asked, tab === 'explain')
   const isAnswered = queries.answers.length > 0 || queries.problems.length > 0
   const run = (): void => {
     const { wanted, isChanged } = submit()
     if (isOn('history')) for (const expr of wanted) noteQuery(expr)
-    if (isChanged) set({ expr: wanted, tab })
-    else queries.again()
+    if (isChanged) return set({ expr: wanted, tab })
+    setRuns(runs + 1)
+    queries.again()
   }
   const [remark, setRemark] = useState('')
-  const [isSaving, setSaving] = useState(false)
+  const showsTree = read('show_tree') === '1'
   const format = (): void => {
     setRemark('')
     Promise.all(
@@ -79,16 +84,11 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
     ).then(replace, (thrown: unknown) => setRemark(messageOf(thrown)))
   }
   return (
-    <section class="panel">
-      <form
-        onSubmit={(event) => {
-          event.preventDefault()
-          run()
-        }}
-      >
+    <section class={classes('box', styles.panel)}>
+      <form class={styles.form}>
         {typed.map((text, i) => (
-          <div key={i} class="ask">
-            {typed.length > 1 && <b class="letter">{letters[i % letters.length]}</b>}
+          <div key={i} class={styles.row}>
+            {typed.length > 1 && <b>{letterOf(i)}</b>}
             <Expression
               text={text}
               version={version}
@@ -96,49 +96,37 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
               run={run}
               cancel={queries.cancel}
               wantsEditor={isEmpty || isAnswered || tab === 'explain'}
-              label={typed.length > 1 ? `Expression ${letters[i % letters.length]}` : 'Expression'}
+              label={typed.length > 1 ? `Expression ${letterOf(i)}` : 'Expression'}
             />
-            {i === 0 && <RunButton isRunning={queries.isRunning} cancel={queries.cancel} />}
-            {(typed.length > 1 || remove !== null) && (
+            {typed.length > 1 && (
               <Button
-                aria-label={typed.length > 1 ? `Remove expression ${letters[i % letters.length]}` : 'Remove this panel'}
-                onClick={() => (typed.length > 1 ? set({ expr: typed.filter((_, other) => other !== i) }) : remove?.())}
-              >
-                ×
-              </Button>
+                kind="plain"
+                icon={X}
+                label={`Remove expression ${letterOf(i)}`}
+                onClick={() => set({ expr: typed.toSpliced(i, 1) })}
+              />
             )}
           </div>
         ))}
-        <div class="aside">
-          <Button kind="plain" onClick={() => set({ expr: [...typed, ''] })}>
-            + Expression
-          </Button>
-          <Button kind="plain" disabled={isEmpty && typed.every((text) => text.trim() === '')} onClick={format}>
-            Format
-          </Button>
-          <Button kind="plain" onClick={() => setSaving(true)}>
-            Saved …
-          </Button>
-          <CopyLink />
-          <AddToDashboard exprs={typed} />
-          <DraftLink expr={typed[0] ?? ''} />
-        </div>
       </form>
-      <div class="bar">
-        <span class="tabs" role="group" aria-label="Show as">
-          {tabs.map((name) => (
-            <Button key={name} aria-pressed={tab === name} onClick={() => set({ tab: name })}>
-              {name[0]!.toUpperCase() + name.slice(1)}
-            </Button>
-          ))}
-        </span>
-        <TimeRange isRange={tab === 'graph'} range={rangeText} rangeMs={rangeMs} endMs={asked.endMs} resolution={resolution} set={set} />
-        {tab === 'graph' && <Display read={read} set={set} />}
-        <span class="hint push" aria-live="polite">
-          {queries.isRunning ? 'Running …' : isAnswered && queries.problems.length === 0 && tab !== 'explain' ? answeredText(queries) : ''}
+      <div class={styles.controls} data-undimmed>
+        <Actions exprs={typed} set={(values) => set({ tab, ...values })} {...{ showsTree, format, remove }} />
+        <span class={styles.run}>
+          <TimePicker range={range} set={setRange} />
+          {queries.isRunning ? (
+            <Button icon={CircleStop} onClick={queries.cancel} children="Cancel" />
+          ) : (
+            <Button kind="primary" icon={Play} onClick={run} children="Run" />
+          )}
         </span>
       </div>
-      {isSaving && <Saved exprs={typed} open={(wanted) => set({ expr: wanted, tab })} close={() => setSaving(false)} />}
+      <div class={styles.views}>
+        <Segments label="Show as" isTabs value={tab} choose={(next) => set({ tab: next })} options={tabs} />
+        <span class={styles.status} aria-live="polite">
+          {queries.isRunning ? 'Running …' : isAnswered && queries.problems.length === 0 && tab !== 'explain' ? answeredText(queries) : ''}
+        </span>
+        {tab === 'graph' && <GraphOptions read={read} set={set} />}
+      </div>
       <Problem text={remark} />
       {queries.problems.length > 0 && <Variables {...asked} set={(expr) => set({ expr, tab })} />}
       {queries.problems.map((text) => (
@@ -154,15 +142,16 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
           isStacked={isStackedIn(read)}
           lowest={lowestOf(read)}
           showsExemplars={read('show_exemplars') === '1'}
-          zoom={(startMs, endMs) =>
-            set({ range_input: `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`, end_input: inputTime(endMs), moment_input: null })
-          }
+          zoom={(fromMs, toMs) => setRange(rangeBetween(Math.floor(fromMs / 1000) * 1000, Math.ceil(toMs / 1000) * 1000))}
         />
       )}
-      {read('show_tree') === '1' && tab !== 'explain' && !isEmpty && (
-        <ExpressionTree exprs={exprs} timeMs={asked.endMs} hide={() => set({ show_tree: '0' }, true)} />
+      {showsTree && tab !== 'explain' && !isEmpty && (
+        <>
+          <h2>Query tree</h2>
+          <Explained exprs={exprs} timeMs={range.to === 'now' ? null : endMs} />
+        </>
       )}
-      {isEmpty && <p class="hint">Type an expression and press Enter. Shift and Enter begins a new line. Explore shows what there is.</p>}
+      {isEmpty && <Start open={(expr) => set({ expr, tab })} />}
     </section>
   )
 }
@@ -207,123 +196,6 @@ function useTypedExpressions(prefix: string, exprs: readonly string[]) {
   return { typed, version, write, replace, submit }
 }
 
-function DraftLink({ expr }: { expr: string }) {
-  return expr.trim() === '' ? null : (
-    <a class="plain" href={`draft?${new URLSearchParams({ expr }).toString()}`}>
-      Draft an alert
-    </a>
-  )
-}
-
-function RunButton({ isRunning, cancel }: { isRunning: boolean; cancel: () => void }) {
-  return isRunning ? (
-    // a separate element: if it became the button below, the click would submit the form
-    <Button key="cancel" onClick={cancel}>
-      Cancel
-    </Button>
-  ) : (
-    <button key="run" type="submit" class="main">
-      Run
-    </button>
-  )
-}
-
-function ExpressionTree({ exprs, timeMs, hide }: { exprs: readonly string[]; timeMs: number | null; hide: () => void }) {
-  return (
-    <>
-      <div class="bar">
-        <h2>Part by part</h2>
-        <Button kind="plain" onClick={hide}>
-          Hide
-        </Button>
-      </div>
-      <Explained exprs={exprs} timeMs={timeMs} />
-    </>
-  )
-}
-
-/** Graphs that compare two times can't be stacked. */
-const isStackedIn = (read: (name: string) => string): boolean =>
-  read('compare') === '' && (read('display_mode') === 'stacked' || read('stacked') === '1')
-
-function lowestOf(read: (name: string) => string): number | null {
-  const text = read('y_axis_min')
-  return text === '' || !Number.isFinite(Number(text)) ? null : Number(text)
-}
-
-function Display({ read, set }: { read: (name: string) => string; set: PanelProps['set'] }) {
-  const isStacked = isStackedIn(read)
-  const [isOpen, setOpen] = useState(false)
-  return (
-    <>
-      <Button class="unfold" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
-        Lines …
-      </Button>
-      <span class={`tabs ${isOpen ? '' : 'folded'}`} role="group" aria-label="Lines">
-        <Button
-          aria-pressed={isStacked}
-          disabled={read('compare') !== ''}
-          onClick={() => set({ stacked: null, display_mode: isStacked ? 'lines' : 'stacked' }, true)}
-        >
-          Stacked
-        </Button>
-        <Button
-          title="Whether the axis begins at zero"
-          aria-pressed={lowestOf(read) !== null}
-          onClick={() => set({ y_axis_min: lowestOf(read) === null ? '0' : null }, true)}
-        >
-          From 0
-        </Button>
-        <Button
-          aria-pressed={read('show_exemplars') === '1'}
-          onClick={() => set({ show_exemplars: read('show_exemplars') === '1' ? '0' : '1' }, true)}
-        >
-          Exemplars
-        </Button>
-        <Choice
-          aria-label="Compare with"
-          value={read('compare')}
-          choose={(ago) => set({ compare: ago || null }, true)}
-          options={[
-            ['', 'compare …'],
-            ['1h', '1 h before'],
-            ['1d', '1 day before'],
-            ['1w', '1 week before'],
-          ]}
-        />
-      </span>
-    </>
-  )
-}
-
-/** Copies the URL with the displayed time, because `now` would change until someone opens it. */
-function CopyLink() {
-  const [isCopied, setCopied] = useState(false)
-  const copy = (): void => {
-    const url = new URL(location.href)
-    for (const name of new URLSearchParams(location.search).keys()) {
-      const panel = /^(g\d+\.)expr$/.exec(name)?.[1]
-      if (panel === undefined || url.searchParams.has(`${panel}end_input`) || url.searchParams.has(`${panel}moment_input`)) continue
-      url.searchParams.set(`${panel}end_input`, inputTime(nowMs()))
-    }
-    void copyText(url.href).then((done) => {
-      setCopied(done)
-      window.setTimeout(() => setCopied(false), 2_000)
-    })
-  }
-  return (
-    <Button kind="plain" title="The address, with the time that is shown now" onClick={copy}>
-      {isCopied ? 'Copied' : 'Copy link'}
-    </Button>
-  )
-}
-
-/** Loaded when the user opens it. */
-function Saved(props: ComponentProps<typeof SavedQueries>) {
-  const Dialog = useLater(true, async () => (await import('../../parts/saved-queries.tsx')).SavedQueries)
-  return Dialog === null ? null : <Dialog {...props} />
-}
-
 function Variables(props: ComponentProps<typeof DashboardVariables>) {
   const hasDollar = props.exprs.some((expr) => expr.includes('$'))
   const Notice = useLater(hasDollar, async () => (await import('./query-variables.tsx')).DashboardVariables)
@@ -343,5 +215,7 @@ function Explained(props: { exprs: readonly string[]; timeMs: number | null }) {
 
 function answeredText({ answers }: ReturnType<typeof useQueries>): string {
   const series = answers.reduce((sum, one) => sum + one.series.length + (one.scalar === null ? 0 : 1), 0)
-  return `${countText(series)} series, ${durationText(Math.max(0, largest(answers.map(({ tookMs }) => tookMs))))}`
+  const tookText = durationText(Math.max(0, largest(answers.map(({ tookMs }) => tookMs))))
+  const [first] = answers
+  return `${countText(series)} series in ${tookText}${first?.isRange === true ? ` · step ${durationText(first.stepMs)}` : ''}`
 }

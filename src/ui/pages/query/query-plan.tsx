@@ -3,21 +3,23 @@ import type { PlanNode, QueryPlan, Transfer } from '../../../../protocols/http/q
 import { useApi } from '../../server/load.ts'
 import { State } from '../../design/state.tsx'
 import { bytesText, countText } from '../../text.ts'
+import styles from './query-tree.module.css'
 
 export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | null }) {
   const time = timeMs === null ? {} : { time: String(timeMs / 1000) }
   const { answer } = useApi<QueryPlan>('api/promhive/query_plan', { query: expr, ...time })
   if (answer === null) return null
   const { root, workers, stages, bytesToShards, bytesToCoordinator } = answer.data
-  if (stages === 0) return <p class="hint">One storage worker evaluates the whole query, so nothing moves.</p>
+  if (stages === 0) return <p class="hint small">One storage worker evaluates the whole query.</p>
   return (
     <section aria-label="Where it runs">
-      <p>
-        <b>Where it runs.</b> {workers === 1 ? 'One storage worker' : `${countText(workers)} storage workers`} in{' '}
+      <h3>Where it runs</h3>
+      <p class="hint small">
+        {workers === 1 ? 'One storage worker' : `${countText(workers)} storage workers`} in{' '}
         {stages === 1 ? 'one stage' : `${stages} stages`}: {bytesText(bytesToShards)} to the shards, {bytesText(bytesToCoordinator)} to the
         coordinator.
       </p>
-      <ul class="tree">
+      <ul class={styles.tree}>
         <Operation node={root} />
       </ul>
     </section>
@@ -27,7 +29,7 @@ export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | n
 function Operation({ node: { operation, runsOn, inputs, toShards, toCoordinator, reason } }: { node: PlanNode }) {
   return (
     <li>
-      <div class="part">
+      <div class={styles.part}>
         <code class="name">{operation}</code>
         <State of={runsOn === 'shards' ? 'good' : reason === undefined ? 'off' : 'waiting'}>{runsOn}</State>
         {toShards !== undefined && <span class="quiet small">receives {transferText(toShards)}</span>}

@@ -1,7 +1,9 @@
 // Displays results as a graph, a heat map, a table or a large number, or explains why there are none.
+import { SearchX } from 'lucide'
 import { useMemo } from 'preact/hooks'
 import { useLater } from '../../navigation/later.ts'
-import { Problem } from '../../design/notice.tsx'
+import { Empty } from '../../design/empty.tsx'
+import { Notice, Problem } from '../../design/notice.tsx'
 import { Exemplars } from '../../graphs/exemplars.tsx'
 import type { Line } from '../../graphs/graph.tsx'
 import { isOn } from '../../browser/settings.ts'
@@ -12,6 +14,7 @@ import type { Answered } from './query-answers.ts'
 import { ResultTable } from './query-table.tsx'
 import { gapsIn } from '../../server/api.ts'
 import { useApi, useLoad } from '../../server/load.ts'
+import styles from './query-results.module.css'
 
 type Zoom = (startMs: number, endMs: number) => void
 
@@ -41,6 +44,7 @@ export function Results(props: {
         <Graph
           lines={lines}
           startMs={first.startMs}
+          axisStartMs={first.rangeStartMs}
           endMs={first.endMs}
           stepMs={first.stepMs}
           isStacked={isStacked}
@@ -67,49 +71,49 @@ function Remarks({ answer: { expr, series, scalar, warnings, infos, isCut, endMs
       ))}
       {showsRemarks &&
         infos.map((text) => (
-          <p key={text} class="hint">
+          <Notice key={text} kind="info">
             {text}
-          </p>
+          </Notice>
         ))}
       {isCut && <Cut expr={expr} timeMs={endMs} shown={series.length} />}
-      {isEmpty && <Empty expr={expr} timeMs={endMs} />}
+      {isEmpty && <NoData expr={expr} timeMs={endMs} />}
     </>
   )
 }
 
 function Cut({ expr, timeMs, shown }: { expr: string; timeMs: number; shown: number }) {
   const { answer } = useApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${expr}\n)`, time: String(timeMs / 1000) })
-  const count = answer === null ? 'more' : countText(Number(answer.data.result[0]?.value?.[1] ?? shown))
+  const count = answer === null ? 'the' : countText(Number(answer.data.result[0]?.value?.[1] ?? shown))
   return (
-    <p class="notice">
-      There are {count} series; {countText(shown)} of them are shown. topk(10, …) or sum by (…) (…) makes fewer of them.
-    </p>
+    <Notice>
+      Showing {countText(shown)} of {count} series. Use <code>topk(10, …)</code> or <code>sum by (…) (…)</code> to get fewer.
+    </Notice>
   )
 }
 
-function Empty({ expr, timeMs }: { expr: string; timeMs: number }) {
+function NoData({ expr, timeMs }: { expr: string; timeMs: number }) {
   const explain = async (signal: AbortSignal) => (await import('../../queries/why-empty.ts')).whyEmpty(expr, timeMs, signal)
   const reason = useLoad(`${timeMs} ${expr}`, explain).answer
   return (
-    <p class="empty">
-      <b>Nothing was found.</b> {reason}
-    </p>
+    <Empty icon={SearchX} title="No data">
+      {reason}
+    </Empty>
   )
 }
 
 /** Displays results other than lines. */
 function Rest({ answer, zoom, isNamed }: { answer: Answered; zoom: Zoom; isNamed: boolean }) {
   const { series, scalar, isRange, expr } = answer
-  if (scalar !== null) return <p class="scalar">{scalar}</p>
+  if (scalar !== null) return <p class={styles.scalar}>{scalar}</p>
   if (series.length === 0) return null
   if (isRange) return series.some(({ histograms }) => histograms !== undefined) ? <Heat answer={answer} zoom={zoom} /> : null
   const histograms = series.filter(({ histogram }) => histogram !== undefined)
   return (
     <>
-      {isNamed && <code class="name">{expr}</code>}
+      {isNamed && <pre class={styles.expression}>{expr}</pre>}
       <ResultTable series={series} />
       {histograms.length > 0 && <Bars series={histograms} />}
-      <p class="hint">At {timeText(answer.endMs)}</p>
+      <p class="hint small">Evaluated at {timeText(answer.endMs)}</p>
     </>
   )
 }

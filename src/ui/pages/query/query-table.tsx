@@ -1,4 +1,5 @@
 // Displays results as a table that can be filtered, sorted and downloaded.
+import { Download } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import { csvText, download } from '../../browser/download.ts'
 import { Button } from '../../design/button.tsx'
@@ -6,6 +7,8 @@ import { CommonLabels } from '../../design/labels.tsx'
 import { Filter } from '../../design/choices.tsx'
 import { matches, commonLabels, seriesText, tellingLabels, type LabelSet } from '../../text.ts'
 import { fewRows, LongTable } from '../../design/long-table.tsx'
+import { SeriesName } from '../../graphs/series-name.tsx'
+import styles from './query-results.module.css'
 import { valueText } from './query-value.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 
@@ -29,17 +32,32 @@ export function ResultTable({ series }: { series: readonly WireSeries[] }) {
   const first = useMemo(() => (series.length > fewRows ? tellingLabels(series.slice(0, 1000).map(({ metric }) => metric)) : []), [series])
   return (
     <>
-      <div class="bar">
+      <div class={styles.tools}>
         <Filter value={filter} set={setFilter} what="series" />
         {filter !== '' && (
           <span class="hint">
             {rows.length} of {series.length}
           </span>
         )}
-        <span class="push">
-          <Button onClick={() => download(csvOf(rows), 'text/csv', 'query.csv')}>CSV</Button>{' '}
-          <Button onClick={() => download(JSON.stringify(rows, null, 1), 'application/json', 'query.json')}>JSON</Button>
-        </span>
+        <Button
+          class="push"
+          kind="plain"
+          isSmall
+          icon={Download}
+          title="Download as CSV"
+          onClick={() => download(csvOf(rows), 'text/csv', 'query.csv')}
+        >
+          CSV
+        </Button>
+        <Button
+          kind="plain"
+          isSmall
+          icon={Download}
+          title="Download as JSON"
+          onClick={() => download(JSON.stringify(rows, null, 1), 'application/json', 'query.json')}
+        >
+          JSON
+        </Button>
       </div>
       <CommonLabels labels={common} />
       <LongTable
@@ -51,11 +69,15 @@ export function ResultTable({ series }: { series: readonly WireSeries[] }) {
             width: 'minmax(8rem, 1fr)',
             order: order === 'name' ? 'up' : '',
             sort: () => setOrder(order === 'name' ? '' : 'name'),
-            show: (one) => <code title={nameOf(one)}>{seriesText(one.metric, hidden, first)}</code>,
+            show: (one) => (
+              <span title={nameOf(one)}>
+                <SeriesName labels={one.metric} without={hidden} first={first} />
+              </span>
+            ),
           },
           {
             name: 'Value',
-            width: rows.some(({ value }) => value === undefined) ? 'minmax(5rem, 40%)' : 'min(11rem, 30%)',
+            width: rows.some(({ value }) => value === undefined) ? 'minmax(5rem, 40%)' : 'min(12.5rem, 35%)',
             isNumber: true,
             order: order === 'name' ? '' : order,
             sort: () => setOrder(order === 'down' ? 'up' : 'down'),

@@ -1,6 +1,7 @@
 // Explains the variables in an expression that was copied from a dashboard, and offers durations in place of Grafana's own.
 import { durationOf } from '../../time/times.ts'
 import { Button } from '../../design/button.tsx'
+import { Notice } from '../../design/notice.tsx'
 
 /** Matches strings and comments, too, so that `"$1"` in them is skipped. */
 const variable = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*|\$(?:\{(\w+)(?::\w+)?\}|(\w+))/g
@@ -27,16 +28,16 @@ export function DashboardVariables({ exprs, rangeMs, stepMs, set }: Props) {
   const replaced = (expr: string): string =>
     expr.replace(variable, (whole, braced?: string, bare?: string) => values.get(braced ?? bare ?? '') ?? whole)
   return (
-    <p class="notice">
+    <Notice kind="info">
       {names.map((name) => `$${name}`).join(', ')} {names.length === 1 ? 'is a variable' : 'are variables'} of dashboards, and not part of
       PromQL.{' '}
       {known.length === 0 ? (
         'Write a value instead.'
       ) : (
-        <Button onClick={() => set(exprs.map(replaced))}>
+        <Button kind="link" onClick={() => set(exprs.map(replaced))}>
           Replace {known.map((name) => `$${name} with ${values.get(name)!}`).join(', ')}
         </Button>
       )}
-    </p>
+    </Notice>
   )
 }

@@ -1,10 +1,12 @@
 // Saves a drafted rule. The URL then says where it is, so that the next save replaces it.
 import { go } from '../../navigation/address.ts'
+import { Button } from '../../design/button.tsx'
 import { Problem } from '../../design/notice.tsx'
 import { ruleGroup, type DraftRule } from '../draft/draft-rule.ts'
 import { defaultNamespace, groupLink, saveRule } from './requests.ts'
 import { useChange } from './use-change.ts'
 import { useForm } from '../../browser/drafts.ts'
+import styles from '../draft/draft-form.module.css'
 
 export function DraftSave({ rule, tenant, parameters }: Readonly<{ rule: DraftRule; tenant: string; parameters: URLSearchParams }>) {
   const { isBusy, problem, run } = useChange()
@@ -25,9 +27,9 @@ export function DraftSave({ rule, tenant, parameters }: Readonly<{ rule: DraftRu
   }
   return (
     <section>
-      <h2>Save it</h2>
-      <form class="panel draft" onSubmit={(event) => (event.preventDefault(), run(save))}>
-        <div class="bar">
+      <h2>Save the rule</h2>
+      <form class="box" onSubmit={(event) => (event.preventDefault(), run(save))}>
+        <div class={styles.save}>
           <label>
             Namespace
             <input
@@ -41,9 +43,9 @@ export function DraftSave({ rule, tenant, parameters }: Readonly<{ rule: DraftRu
             Group
             <input required disabled={replaced !== null} value={name} onInput={(event) => change({ name: event.currentTarget.value })} />
           </label>
-          <button type="submit" class="main" disabled={isBusy}>
+          <Button type="submit" disabled={isBusy}>
             Save
-          </button>
+          </Button>
           <span class="hint" role="status">
             {parameters.has('saved')
               ? 'Saved: the rule runs.'

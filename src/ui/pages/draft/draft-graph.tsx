@@ -1,0 +1,85 @@
+// The graph of a backtest.
+import { useMemo } from 'preact/hooks'
+import type { RuleBacktest } from '../../../../protocols/http/backtest.ts'
+import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
+import { columnsOf } from '../../graphs/columns.ts'
+import { Plot, type Shade } from '../../graphs/plot.tsx'
+import { useApi } from '../../server/load.ts'
+import { clockText, commonLabels, seriesText } from '../../text.ts'
+import styles from './draft-graph.module.css'
+
+const graphSteps = 500
+const linesMax = 100
+
+type Props = Readonly<{
+  query: string
+  threshold: number | null
+  range: Readonly<{ startMs: number; endMs: number }>
+  /** Parameters that restrict the query to a tenant. */
+  restriction: Readonly<Record<string, string>>
+  found: RuleBacktest | undefined
+  unit: string
+  zoom: (startMs: number, endMs: number) => void
+}>
+
+/** A graph of the query with the threshold, and of the times when any alert was pending or firing. */
+export function DraftGraph({ query, threshold, range: { startMs, endMs }, restriction, found, unit, zoom }: Props) {
+  const stepMs = Math.max(1_000, Math.ceil((endMs - startMs) / graphSteps / 1000) * 1000)
+  // The last step is at the end, so that a server that has just started has a value to show
+  const firstMs = endMs - Math.floor((endMs - startMs) / stepMs) * stepMs
+  const grid = { start: String(firstMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000) }
+  const { answer } = useApi<SeriesData>('api/v1/query_range', {
+    query,
+    ...grid,
+    ...restriction,
+    limit: String(linesMax + 1),
+  })
+  const all = answer?.data.result ?? []
+  const lines = useMemo(() => all.slice(0, linesMax), [answer])
+  const data = useMemo(() => columnsOf(lines.map(({ values }) => values ?? []), firstMs, endMs, stepMs), [lines, firstMs, endMs]) // prettier-ignore
+  const names = useMemo(() => {
+    const common = new Set(Object.keys(commonLabels(lines.map(({ metric }) => metric))))
+    return lines.map(({ metric }) => seriesText(metric, common).replace(/^\{(.+)\}$/, '$1'))
+  }, [lines])
+  const shades = useMemo(() => (found === undefined ? [] : shadesOf(found, endMs)), [found])
+  return (
+    <>
+      <Plot
+        {...{ data, startMs, endMs, threshold, shades, unit, names, zoom }}
+        heightPx={260}
+        label={`The query since ${clockText(startMs)}`}
+      />
+      <p class={styles.key}>
+        {threshold !== null && <span data-mark="threshold">Threshold</span>}
+        <span data-mark="pending">Pending</span>
+        <span data-mark="firing">Firing</span>
+        {answer !== null && <span class="push">{all.length > linesMax ? `The first ${linesMax}` : all.length || 'No'} series</span>}
+      </p>
+    </>
+  )
+}
+
+/** Joins overlapping periods, because their shades would add up. Firing hides pending. */
+function shadesOf({ alerts }: RuleBacktest, endMs: number): Shade[] {
+  const changes = alerts.flatMap(({ periods }) =>
+    periods.flatMap(({ activeAtMs, firedAtMs, endedAtMs }) => [
+      { atMs: activeAtMs, active: 1, firing: 0 },
+      { atMs: firedAtMs ?? activeAtMs, active: 0, firing: firedAtMs === null ? 0 : 1 },
+      { atMs: endedAtMs ?? endMs, active: -1, firing: firedAtMs === null ? 0 : -1 },
+    ]),
+  )
+  const shades: Shade[] = []
+  let [active, firing, fromMs] = [0, 0, 0]
+  for (const change of changes.sort((a, b) => a.atMs - b.atMs)) {
+    const kind = firing > 0 ? 'bad' : 'waiting'
+    const last = shades.at(-1)
+    if (active > 0 && change.atMs > fromMs) {
+      if (last?.kind === kind && last.toMs === fromMs) shades[shades.length - 1] = { ...last, toMs: change.atMs }
+      else shades.push({ fromMs, toMs: change.atMs, kind })
+    }
+    active += change.active
+    firing += change.firing
+    fromMs = change.atMs
+  }
+  return shades
+}

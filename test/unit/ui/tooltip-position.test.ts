@@ -1,0 +1,20 @@
+// The tooltip of a graph stays in the window, and never covers the pointer.
+import { expect, it } from 'vitest'
+import { tooltipPosition } from '../../../src/ui/graphs/tooltip-position.ts'
+
+it.each([
+  [1440, 900, 512],
+  [320, 568, 296],
+  [667, 320, 200],
+])('in a window of %i × %i px, with a tooltip of %i px', (width, height, cardWidth) => {
+  const card = { width: cardWidth, height: 250 }
+  const wrong = []
+  for (let x = 0; x <= width; x += 20)
+    for (let y = 0; y <= height; y += 20) {
+      const at = tooltipPosition({ x, y }, card, { width, height })
+      const [right, bottom] = [at.x + card.width, at.y + card.height]
+      const covers = x >= at.x && x <= right && y >= at.y && y <= bottom
+      if (covers || at.x < 0 || at.y < 0 || right > width || bottom > height) wrong.push({ x, y })
+    }
+  expect(wrong).toEqual([])
+})
