@@ -80,6 +80,7 @@ describe.skipIf(missing !== '')(`time picker${missing === '' ? '' : ` (${missing
   })
 
   it('selects days with two clicks in the calendar, in either order', async () => {
+    await page.setViewportSize({ width: 320, height: 700 })
     await open('&timezone=Asia/Tokyo')
     await picker().click()
     await page.getByText('Times are in Tokyo').waitFor()

@@ -72,7 +72,7 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
   )
   const time = at === null ? undefined : data[0][at]
   const pointedAt = time === undefined ? '' : timeText(time * 1000)
-  const valueWidth = unit === 'time' ? '8.5rem' : '5rem'
+  const valueWidth = unit === 'time' ? 'minmax(0, 8.5rem)' : '5rem'
   const valueAt = (index: number): string => {
     const value = data[index + 1]?.[at ?? 0]
     return typeof value === 'number' ? valueText(value, unit) : '–'
@@ -123,16 +123,20 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
               </button>
             ),
           },
-          { name: pointedAt.slice(11), width: valueWidth, isNumber: true, isExtra: true, show: ({ index }) => (at === null ? '' : <b>{valueAt(index)}</b>) }, // prettier-ignore
-          ...figures.map(([figure, name]) => ({
-            name,
-            width: valueWidth,
-            isNumber: true,
-            isExtra: figure !== 'last',
-            order: order === figure ? ('down' as const) : ('' as const),
-            sort: () => setOrder(order === figure ? '' : figure),
-            show: (row: (typeof rows)[number]) => (Number.isNaN(row[figure]) ? 'NaN' : valueText(row[figure], unit)),
-          })),
+          ...figures.map(([figure, name]) => {
+            // The values at the pointer take the place of the last ones
+            const isPointed = figure === 'last' && pointedAt !== ''
+            return {
+              name: isPointed ? pointedAt.slice(11) : name,
+              width: valueWidth,
+              isNumber: true,
+              isExtra: figure !== 'last',
+              order: order === figure ? ('down' as const) : ('' as const),
+              sort: () => setOrder(order === figure ? '' : figure),
+              show: (row: (typeof rows)[number]) =>
+                isPointed ? <b>{valueAt(row.index)}</b> : Number.isNaN(row[figure]) ? 'NaN' : valueText(row[figure], unit),
+            }
+          }),
         ]}
       />
     </>

@@ -118,7 +118,8 @@ export function Plot({
             (self) => {
               const { left = -1, top = -1 } = self.cursor
               pointer.current = left < 0 ? null : { left, top }
-              setNear(pointerOf(self))
+              // The tooltip would hide what is being selected
+              setNear(self.select.width > 0 ? null : pointerOf(self))
               if (latest.current.pointed === undefined) return
               reached.current = self.cursor.idx ?? null
               setAt(reached.current)

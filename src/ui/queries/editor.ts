@@ -1,7 +1,15 @@
 // The editor for PromQL, with colours, completion and error marks. It is larger than the rest of the application, so it is loaded after the
 // first answer has been drawn.
 import { autocompletion, closeBrackets } from '@codemirror/autocomplete'
-import { defaultKeymap, history, historyKeymap, insertNewlineAndIndent } from '@codemirror/commands'
+import {
+  history,
+  historyKeymap,
+  insertNewlineAndIndent,
+  moveLineDown,
+  moveLineUp,
+  standardKeymap,
+  toggleComment,
+} from '@codemirror/commands'
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from '@codemirror/language'
 import { EditorState, Prec } from '@codemirror/state'
 import { EditorView, keymap, placeholder } from '@codemirror/view'
@@ -119,7 +127,14 @@ export function openEditor(place: HTMLElement, { text, label, hint, changed, run
             { key: 'Escape', run: () => (cancel(), true) },
           ]),
         ),
-        keymap.of([...historyKeymap, ...defaultKeymap]),
+        // `defaultKeymap` would add kilobytes of commands for long programs
+        keymap.of([
+          ...historyKeymap,
+          ...standardKeymap,
+          { key: 'Mod-/', run: toggleComment },
+          { key: 'Alt-ArrowUp', run: moveLineUp },
+          { key: 'Alt-ArrowDown', run: moveLineDown },
+        ]),
         history(),
         autocompletion({ icons: false }),
         closeBrackets(),

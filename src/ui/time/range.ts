@@ -68,10 +68,10 @@ export function carryRange(range: TimeRange | null): void {
   }
 }
 
-function writeRange({ from, to }: TimeRange, replace: boolean): void {
+function writeRange({ from, to }: TimeRange, replace: boolean, prefix: string): void {
   const { page, parameters } = readAddress()
-  parameters.set('from', from)
-  parameters.set('to', to)
+  parameters.set(`${prefix}from`, from)
+  parameters.set(`${prefix}to`, to)
   go(page, parameters, replace)
 }
 
@@ -79,11 +79,13 @@ function writeRange({ from, to }: TimeRange, replace: boolean): void {
  * The range in the parameters `from` and `to`. Each change is an entry in the browser's history.
  * @param otherwise the page's own default.
  * @param takesCarried false for a page about a certain time, such as an incident, which must open at that time.
+ * @param prefix of both parameters, for a page whose other parameters are labels.
  */
-export function useTimeRange(otherwise: TimeRange, takesCarried = true): [TimeRange, (range: TimeRange) => void] {
+export function useTimeRange(otherwise: TimeRange, takesCarried = true, prefix = ''): [TimeRange, (range: TimeRange) => void] {
   const { parameters } = useAddress()
-  const own = { from: parameters.get('from') ?? otherwise.from, to: parameters.get('to') ?? otherwise.to }
-  const [range, set] = useCarriedRange(parameters.has('from') || parameters.has('to') ? own : null, writeRange, takesCarried)
+  const [from, to] = [parameters.get(`${prefix}from`), parameters.get(`${prefix}to`)]
+  const own = from === null && to === null ? null : { from: from ?? otherwise.from, to: to ?? otherwise.to }
+  const [range, set] = useCarriedRange(own, (next, replace) => writeRange(next, replace, prefix), takesCarried)
   return [range ?? otherwise, set]
 }
 

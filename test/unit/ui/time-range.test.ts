@@ -1,8 +1,12 @@
 // Time ranges: their names, how they are typed and moved, and how the query page has them in its address.
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { queriedTimes, rangeValues, readRange } from '../../../src/ui/pages/query/query-range.ts'
 import { rangeText, readEnd } from '../../../src/ui/time/range-text.ts'
-import { movedRange, resolveRange } from '../../../src/ui/time/range.ts'
+
+// The module of addresses reads the document when it is loaded
+vi.stubGlobal('document', { documentElement: { dataset: {} } })
+const { queriedTimes, rangeValues, readRange } = await import('../../../src/ui/pages/query/query-range.ts')
+const { movedRange, resolveRange } = await import('../../../src/ui/time/range.ts')
+vi.unstubAllGlobals()
 
 /** Noon in Berlin, on the day after its clocks were set forward. */
 const now = Date.parse('2026-03-30T10:00:00Z')

@@ -4,14 +4,13 @@ import { useMemo } from 'preact/hooks'
 import { useLater } from '../../navigation/later.ts'
 import { Empty } from '../../design/empty.tsx'
 import { Notice, Problem } from '../../design/notice.tsx'
-import { Exemplars } from '../../graphs/exemplars.tsx'
 import type { Line } from '../../graphs/graph.tsx'
 import { isOn } from '../../browser/settings.ts'
 import { countText, timeText } from '../../text.ts'
 import { useUnit } from '../../graphs/use-unit.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import type { Answered } from './query-answers.ts'
-import { ResultTable } from './query-table.tsx'
+import type { ResultTable } from './query-table.tsx'
 import { gapsIn } from '../../server/api.ts'
 import { useApi, useLoad } from '../../server/load.ts'
 import styles from './query-results.module.css'
@@ -31,6 +30,8 @@ export function Results(props: {
   const lines = useMemo(() => linesOf(answers), [answers])
   // loaded while the server evaluates the query
   const Graph = useLater(isRange, async () => (await import('../../graphs/graph.tsx')).Graph)
+  const Table = useLater(!isRange, async () => (await import('./query-table.tsx')).ResultTable)
+  const Exemplars = useLater(showsExemplars, async () => (await import('../../graphs/exemplars.tsx')).Exemplars)
   const unit = useUnit(isRange ? [...new Set(answers.map(({ expr }) => expr))] : [])
   const first = answers[0]
   const now = answers.filter(({ agoMs }) => agoMs === 0)
@@ -53,9 +54,9 @@ export function Results(props: {
           unit={unit}
         />
       )}
-      {showsExemplars && first.isRange && now.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
+      {showsExemplars && first.isRange && Exemplars !== null && now.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
       {now.map((answer) => (
-        <Rest key={answer.expr} answer={answer} zoom={zoom} isNamed={now.length > 1} />
+        <Rest key={answer.expr} answer={answer} zoom={zoom} isNamed={now.length > 1} Table={Table} />
       ))}
     </>
   )
@@ -102,7 +103,7 @@ function NoData({ expr, timeMs }: { expr: string; timeMs: number }) {
 }
 
 /** Displays results other than lines. */
-function Rest({ answer, zoom, isNamed }: { answer: Answered; zoom: Zoom; isNamed: boolean }) {
+function Rest({ answer, zoom, isNamed, Table }: { answer: Answered; zoom: Zoom; isNamed: boolean; Table: typeof ResultTable | null }) {
   const { series, scalar, isRange, expr } = answer
   if (scalar !== null) return <p class={styles.scalar}>{scalar}</p>
   if (series.length === 0) return null
@@ -111,7 +112,7 @@ function Rest({ answer, zoom, isNamed }: { answer: Answered; zoom: Zoom; isNamed
   return (
     <>
       {isNamed && <pre class={styles.expression}>{expr}</pre>}
-      <ResultTable series={series} />
+      {Table !== null && <Table series={series} />}
       {histograms.length > 0 && <Bars series={histograms} />}
       <p class="hint small">Evaluated at {timeText(answer.endMs)}</p>
     </>
