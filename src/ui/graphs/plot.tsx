@@ -10,7 +10,8 @@ import { colorOf } from './line-colors.ts'
 import { emphasize, lineWidth } from './line-width.ts'
 import { colorNamed, onThemeChange } from '../browser/theme.ts'
 import styles from './graph-plot.module.css'
-import { Tooltip, type Pointer } from './tooltip.tsx'
+import type { Pointer } from './tooltip.tsx'
+import { useLater } from '../navigation/later.ts'
 
 export { colorOf }
 
@@ -69,6 +70,7 @@ export function Plot({
   label,
 }: PlotProps) {
   const [near, setNear] = useState<Pointer | null>(null)
+  const Tooltip = useLater(true, async () => (await import('./tooltip.tsx')).Tooltip)
   const shown = useRef<uPlot | null>(null)
   const [at, setAt] = useState<number | null>(null)
   const place = useRef<HTMLDivElement>(null)
@@ -167,7 +169,7 @@ export function Plot({
       ) : (
         <div ref={place} class={styles.canvas} {...slider} aria-label={label} onKeyDown={move} onBlur={leave} />
       )}
-      {near !== null && <Tooltip pointer={near} {...{ data, only, names, lineStyles, unit }} />}
+      {near !== null && Tooltip !== null && <Tooltip pointer={near} {...{ data, only, names, lineStyles, unit }} />}
     </div>
   )
 }

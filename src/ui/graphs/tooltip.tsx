@@ -2,7 +2,7 @@
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { countText, timeText } from '../text.ts'
 import type { Columns } from './columns.ts'
-import styles from './graph-plot.module.css'
+import styles from './graph-tooltip.module.css'
 import { colorOf } from './line-colors.ts'
 import { tooltipPosition } from './tooltip-position.ts'
 import { valueText } from './values.ts'
