@@ -10,11 +10,12 @@ import { Calendar } from './calendar.tsx'
 import styles from './range-panel.module.css'
 import { calendarRanges, endText, rangeText, readEnd } from './range-text.ts'
 import { resolveRange, type TimeRange } from './range.ts'
-import type { PanelProps } from './time-picker.tsx'
 import { timeOf } from './times.ts'
 
 const lengths = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '30d', '90d']
 const presets: readonly TimeRange[] = [...lengths.map((length) => ({ from: `now-${length}`, to: 'now' })), ...Object.values(calendarRanges)]
+
+export type PanelProps = Readonly<{ range: TimeRange; set: (range: TimeRange) => void; move: (startBy: number, endBy: number) => void }>
 
 export function RangePanel({ range, set, move }: PanelProps) {
   const now = nowMs()

@@ -6,6 +6,7 @@ import { Icon } from '../design/icon.tsx'
 import { Dropdown } from '../design/popover.tsx'
 import { useLater } from '../navigation/later.ts'
 import { nowMs } from '../server/clock.ts'
+import type { PanelProps } from './range-panel.tsx'
 import { rangeText } from './range-text.ts'
 import { movedRange, type TimeRange } from './range.ts'
 import styles from './time-picker.module.css'
@@ -52,8 +53,6 @@ function usePrevious(range: TimeRange): TimeRange | undefined {
   else if (!isSame(visited.at(-1), range)) visited.push(range)
   return visited.at(-2)
 }
-
-export type PanelProps = RangeProps & Readonly<{ move: (startBy: number, endBy: number) => void }>
 
 function LaterPanel(props: PanelProps) {
   const Panel = useLater(true, async () => (await import('./range-panel.tsx')).RangePanel)
