@@ -1,7 +1,15 @@
 // The editor for PromQL, with colours, completion and error marks. It is larger than the rest of the application, so it is loaded after the
 // first answer has been drawn.
 import { autocompletion, closeBrackets } from '@codemirror/autocomplete'
-import { defaultKeymap, history, historyKeymap, insertNewlineAndIndent } from '@codemirror/commands'
+import {
+  history,
+  historyKeymap,
+  insertNewlineAndIndent,
+  moveLineDown,
+  moveLineUp,
+  standardKeymap,
+  toggleComment,
+} from '@codemirror/commands'
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from '@codemirror/language'
 import { EditorState, Prec } from '@codemirror/state'
 import { EditorView, keymap, placeholder } from '@codemirror/view'
@@ -22,21 +30,70 @@ export type Editor = Readonly<{ setText: (text: string) => void; focus: (anchor:
 const colors = HighlightStyle.define([
   { tag: tags.function(tags.variableName), color: 'var(--main)' },
   { tag: [tags.keyword, tags.modifier, tags.operator], color: 'var(--waiting)' },
-  { tag: [tags.string, tags.labelName], color: 'var(--good)' },
+  { tag: tags.labelName, color: 'var(--quiet)' },
+  { tag: tags.string, color: 'var(--good)' },
   { tag: tags.number, color: 'light-dark(#7b35b8, #d2a8ff)' },
   { tag: tags.comment, color: 'var(--quiet)' },
   { tag: tags.invalid, textDecoration: 'underline wavy var(--bad)' },
 ])
 
+/** The editor has the same measures as the plain field that it replaces (parts/expression.module.css), so that the page does not move. */
 const editorTheme = EditorView.theme({
-  '&': { background: 'var(--raised)', color: 'var(--ink)', border: '1px solid var(--edge)', borderRadius: '5px', maxHeight: '18rem' },
-  '&.cm-focused': { outline: '2px solid var(--main)', outlineOffset: '1px' },
-  '.cm-scroller': { fontFamily: "ui-monospace, 'DejaVu Sans Mono', monospace", fontSize: '13px', lineHeight: '1.4' },
-  '.cm-content': { padding: '0.4rem 0.3rem', caretColor: 'var(--ink)' },
-  '.cm-cursor': { borderLeftColor: 'var(--ink)' },
+  '&': {
+    background: 'var(--raised)',
+    color: 'var(--ink)',
+    border: '1px solid var(--line)',
+    borderBottomColor: 'var(--edge)',
+    borderRadius: 'var(--radius-m)',
+    maxHeight: '18rem',
+  },
+  '&.cm-focused': { outline: '2px solid var(--main)', outlineOffset: '-1px' },
+  '.cm-scroller': { font: 'var(--text-m) / 1.375rem var(--mono)', fontVariantLigatures: 'none' },
+  '.cm-content': { padding: 'var(--space-2) 0', caretColor: 'var(--ink)' },
+  '.cm-line': { padding: '0 var(--space-3)' },
   '.cm-placeholder': { color: 'var(--quiet)' },
-  '.cm-tooltip': { background: 'var(--raised)', color: 'var(--ink)', border: '1px solid var(--edge)' },
-  '.cm-tooltip-autocomplete ul li[aria-selected]': { background: 'var(--main)', color: 'var(--on-main)' },
+  '&.cm-focused .cm-matchingBracket': { background: 'var(--hover)', outline: '1px solid var(--line)', borderRadius: '2px' },
+  '&.cm-focused .cm-nonmatchingBracket': { background: 'var(--bad-ground)' },
+  '.cm-snippetField': { background: 'var(--main-ground)' },
+  '.cm-tooltip': {
+    background: 'var(--floating)',
+    color: 'var(--ink)',
+    border: '1px solid var(--line)',
+    borderRadius: 'var(--radius-m)',
+    boxShadow: 'var(--shadow-floating)',
+    font: 'var(--text-s) / 1.5 var(--sans)',
+  },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul': {
+    padding: 'var(--space-1)',
+    maxHeight: '17rem',
+    maxWidth: 'min(40rem, 100vw - 2rem)',
+    font: 'var(--text-s) / 1.5 var(--mono)',
+    fontVariantLigatures: 'none',
+    scrollbarWidth: 'thin',
+  },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul > li': {
+    display: 'flex',
+    alignItems: 'baseline',
+    gap: 'var(--space-5)',
+    padding: '0.3125rem var(--space-2)',
+    borderRadius: 'var(--radius-s)',
+  },
+  '.cm-tooltip-autocomplete ul li:hover': { background: 'var(--hover)' },
+  '.cm-tooltip-autocomplete ul li[aria-selected]': {
+    background: 'var(--main-ground)',
+    color: 'inherit',
+    boxShadow: 'inset 2px 0 var(--main)',
+  },
+  '.cm-completionLabel': { overflow: 'hidden', textOverflow: 'ellipsis' },
+  '.cm-completionMatchedText': { color: 'var(--main)', fontWeight: '600', textDecoration: 'none' },
+  '.cm-completionDetail': { marginLeft: 'auto', color: 'var(--quiet)', font: 'var(--text-xs) var(--sans)' },
+  '.cm-tooltip.cm-completionInfo': { marginInline: 'var(--space-1)', padding: 'var(--space-2) var(--space-3)' },
+  '.cm-tooltip-lint': { maxWidth: 'min(32rem, 100vw - 2rem)' },
+  '.cm-diagnostic': { margin: '0', padding: 'var(--space-2) var(--space-3)', borderRadius: 'var(--radius-s)' },
+  '.cm-diagnostic-error': { borderLeft: '3px solid var(--bad)' },
+  '.cm-diagnostic-warning': { borderLeft: '3px solid var(--waiting)' },
+  '.cm-lintRange-error': { backgroundImage: 'none', textDecoration: 'underline wavy var(--bad)', textUnderlineOffset: '3px' },
+  '.cm-lintPoint:after': { borderBottomColor: 'var(--bad)' },
 })
 
 /**
@@ -70,9 +127,16 @@ export function openEditor(place: HTMLElement, { text, label, hint, changed, run
             { key: 'Escape', run: () => (cancel(), true) },
           ]),
         ),
-        keymap.of([...historyKeymap, ...defaultKeymap]),
+        // `defaultKeymap` would add kilobytes of commands for long programs
+        keymap.of([
+          ...historyKeymap,
+          ...standardKeymap,
+          { key: 'Mod-/', run: toggleComment },
+          { key: 'Alt-ArrowUp', run: moveLineUp },
+          { key: 'Alt-ArrowDown', run: moveLineDown },
+        ]),
         history(),
-        autocompletion(),
+        autocompletion({ icons: false }),
         closeBrackets(),
         bracketMatching(),
         syntaxHighlighting(colors),
