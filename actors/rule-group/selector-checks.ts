@@ -8,14 +8,22 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry, Numbers } from '../../src/base/metrics.ts'
 import { takeSlices } from '../../src/base/slices.ts'
 import type { Steps } from '../../src/base/steps.ts'
-import { labelsKey, labelValue, type Labels } from '../../src/model/labels.ts'
+import { labelsKey, type Labels } from '../../src/model/labels.ts'
 import { matchersKey } from '../../src/model/matcher.ts'
 import { untilMark, type Clock, type Timer } from '../../src/ports/clock.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
 import { readExpression } from '../../src/rules/expression.ts'
 import { groupKey } from '../../src/rules/group.ts'
 import type { RuleGroup, RuleManagerOptions, RuleOptions } from '../../src/rules/options.ts'
-import { exactName, needOf, selectorNeeds, unmet, vanishedMetricsName, type SeriesNeed } from '../../src/rules/selectors/needs.ts'
+import {
+  areSelectorsChecked,
+  exactName,
+  needOf,
+  selectorNeeds,
+  unmet,
+  vanishedMetricsName,
+  type SeriesNeed,
+} from '../../src/rules/selectors/needs.ts'
 import { SelectorWatch } from '../../src/rules/selectors/selector-watch.ts'
 import { StoredSeries, type SeriesReads } from '../../src/rules/selectors/stored-series.ts'
 
@@ -28,8 +36,6 @@ export type SelectorSource = Readonly<{
 export type SelectorChecksDependencies = SelectorSource &
   Readonly<{ clock: Clock; logger: Logger; metrics: MetricsRegistry; features: PromqlFeatures }>
 
-/** An alerting rule is not checked if this annotation is "false". */
-const switchAnnotation = 'promhive_check_selectors'
 const intervalsPerPeriod = 30
 const roundsPerPeriod = 15
 const periodMsRange = [15_000, 900_000] as const
@@ -89,7 +95,7 @@ export class SelectorChecks {
     const { clock, lookbackMs, readsRemote } = this.#deps
     const ownerKey = labelsKey(group.owner ?? [])
     const checks = this.#owners.get(ownerKey)
-    const need = isChecked(rule) ? checks?.needs.get(rule.expr) : undefined
+    const need = areSelectorsChecked(rule) ? checks?.needs.get(rule.expr) : undefined
     if (need === undefined) return []
     const sampleMs = clock.nowMs() - (group.queryOffsetMs ?? this.#applied!.options.queryOffsetMs)
     const findings = unmet(need, ({ matchers, reachMs }) => {
@@ -137,7 +143,7 @@ export class SelectorChecks {
       const before = this.#owners.get(key)
       const checks: OwnerChecks = owners.get(key) ?? { owner, needs: new Map(), watches: new Map() }
       owners.set(key, checks)
-      for (const { expr } of rules.filter(isChecked)) {
+      for (const { expr } of rules.filter(areSelectorsChecked)) {
         const need = before?.needs.get(expr) ?? needOf(readExpression(expr, this.#deps.features).expr)
         checks.needs.set(expr, need)
         for (const { matchers } of selectorNeeds(need))
@@ -192,8 +198,4 @@ export class SelectorChecks {
     this.#vanished.clear()
     for (const labels of series) this.#vanished.labels(...labels).set(1)
   }
-}
-
-function isChecked(rule: RuleOptions): boolean {
-  return rule.kind === 'record' || labelValue(rule.annotations, switchAnnotation) !== 'false'
 }

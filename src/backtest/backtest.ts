@@ -14,6 +14,7 @@ import { compileRelabel } from '../relabel/relabel.ts'
 import { readExpression } from '../rules/expression.ts'
 import type { RuleGroup } from '../rules/options.ts'
 import { writtenMatchers } from '../rules/left-series.ts'
+import { areSelectorsChecked } from '../rules/selectors/needs.ts'
 import { groupPhaseMs, sharedFile, slotBefore } from '../rules/slots.ts'
 import type { PrometheusConfig } from '../config/prometheus-config.ts'
 import { BacktestRefusal, type Allowance } from './allowance.ts'
@@ -68,9 +69,11 @@ export async function backtest(options: BacktestOptions, server: BacktestedServe
     replays.push(replay)
     rules.push(result)
     if (replay.templateProblem !== '') warnings.push(`${result.name}: ${replay.templateProblem}`)
-    for (const text of await coverage.check(rule.expression.expr, result.alerts.length > 0)) warnings.push(`${result.name}: ${text}`)
+    const mayBeEmpty = result.alerts.length > 0 || !areSelectorsChecked(rule.options)
+    for (const text of await coverage.check(result.name, rule.expression.expr, mayBeEmpty)) warnings.push(text)
     await allowance.pace()
   }
+  for (const text of coverage.lateWarnings()) warnings.push(text)
   const replayed = { startMs, endMs, rules, unrecorded: [...coverage.unrecorded] }
   if (typeof routing === 'string')
     return { ...replayed, notifications: null, warnings: [...warnings, `Notifications are unknown: ${routing}`] }

@@ -6,11 +6,14 @@ import type { Expr, PromqlFeatures } from '../promql/ast.ts'
 import { printExpr } from '../promql/print.ts'
 import { readExpression, selectorsOf } from '../rules/expression.ts'
 import type { RuleGroup } from '../rules/options.ts'
+import { usuallyEmpty } from '../rules/selectors/needs.ts'
 import type { Allowance } from './allowance.ts'
 import { instantAt, type Grid, type Source } from './source.ts'
 
 type Subject = Readonly<{ groups: readonly RuleGroup[]; startMs: number; endMs: number }>
 type Server = Readonly<{ source: Source; features: PromqlFeatures }>
+/** The first step at which a selector of a rule has samples. */
+type Beginning = Readonly<{ rule: string; selector: string; firstMs: number }>
 
 const lookbackMs = 5 * 60_000
 const stepsMax = 10_000
@@ -23,6 +26,7 @@ export class Coverage {
   readonly #allowance: Allowance
   readonly #grid: Grid
   readonly #firstResults = new Map<string, number>()
+  readonly #beginnings: Beginning[] = []
 
   constructor(subject: Subject, server: Server, allowance: Allowance) {
     this.#subject = subject
@@ -34,22 +38,37 @@ export class Coverage {
     this.#grid = { startMs: endMs - Math.max(0, Math.floor((endMs - startMs) / stepMs) - 1) * stepMs, endMs, stepMs }
   }
 
-  /** Returns warnings about the selectors of a rule. If it has alerts, an empty selector is usually meant, as in `absent`. */
-  async check(expr: Expr, hasAlerts: boolean): Promise<string[]> {
-    const { startMs, endMs } = this.#subject
+  /**
+   * Returns warnings about the selectors of a rule that have no samples, and notes when the others begin.
+   * @param mayBeEmpty whether an empty selector is intended, as in an `absent` that has fired.
+   */
+  async check(rule: string, expr: Expr, mayBeEmpty: boolean): Promise<string[]> {
     const warnings: string[] = []
     for (const [selector, name] of plainSelectors(expr)) {
+      if (usuallyEmpty.has(name)) continue
       const firstMs = await this.#firstResultMs(selector)
-      if (firstMs <= this.#grid.startMs) continue
-      if (firstMs !== Infinity) {
-        const covered = printDuration(endMs - firstMs + this.#grid.stepMs)
-        warnings.push(`${selector} has samples only in the last ${covered} of ${printDuration(endMs - startMs)}`)
-      } else if (await this.#wouldBeRecorded(name, new Set())) {
+      if (firstMs !== Infinity) this.#beginnings.push({ rule, selector, firstMs })
+      else if (await this.#wouldBeRecorded(name, new Set())) {
         this.unrecorded.add(selector)
-        warnings.push(`${selector} has no samples in this time. A backtest does not evaluate recording rules`)
-      } else if (!hasAlerts) warnings.push(`${selector} has no samples in this time`)
+        warnings.push(`${rule}: ${selector} has no samples in this time. A backtest does not evaluate recording rules`)
+      } else if (!mayBeEmpty) warnings.push(`${rule}: ${selector} has no samples in this time`)
     }
     return warnings
+  }
+
+  /** Warnings about the checked selectors whose samples begin late. A new server or a short retention gets one warning for all of them. */
+  lateWarnings(): string[] {
+    const { startMs, endMs } = this.#subject
+    const { stepMs } = this.#grid
+    const covered = (firstMs: number): string =>
+      `only in the last ${printDuration(endMs - firstMs + stepMs)} of ${printDuration(endMs - startMs)}`
+    const describe = ({ rule, selector, firstMs }: Beginning): string => `${rule}: ${selector} has samples ${covered(firstMs)}`
+    const late = this.#beginnings.filter(({ firstMs }) => firstMs > this.#grid.startMs)
+    if (late.length < 2 || late.length < this.#beginnings.length) return late.map(describe)
+    const earliestMs = late.reduce((least, { firstMs }) => Math.min(least, firstMs), Infinity)
+    // The first scrapes of different targets may fall into neighbouring steps
+    const later = late.filter(({ firstMs }) => firstMs > earliestMs + stepMs)
+    return [`All metrics of these rules have samples ${covered(earliestMs)}. Choose a shorter time range`, ...later.map(describe)]
   }
 
   /** Whether a recording rule of this name has no stored samples, although it or an unrecorded input of it has results. */

@@ -147,8 +147,11 @@ it.skipIf(!isLong || natsMissing !== '')('a node that was drained while frozen b
 })
 
 it.skipIf(natsMissing !== '')('the log and the status warn of loopback targets and OTLP deltas', options, async () => {
-  const hive = await realHive(['--cluster.shards=1', '--web.enable-otlp-receiver', '--enable-feature=otlp-deltatocumulative'])
-  const listen = `127.0.0.1:${await freePort()}`
+  const port = await freePort()
+  const listen = `127.0.0.1:${port}`
+  // With a plain loopback address, the node would know that the hive has only one machine
+  const flags = ['--cluster.shards=1', `--cluster.address=http://[::ffff:127.0.0.1]:${port}`]
+  const hive = await realHive([...flags, '--web.enable-otlp-receiver', '--enable-feature=otlp-deltatocumulative'])
   const server = await hive.start('a', { listen, config: `scrape_configs: [{job_name: own, static_configs: [{targets: ['${listen}']}]}]` })
   await until('both are logged', () => /WARN.*OTLP deltas[^]*WARN.*loopback address/.test(server.log), 60_000)
   expect((await hive.tool('status')).log).toMatch(/OTLP deltas.*\n.*loopback address.* job "own"/)

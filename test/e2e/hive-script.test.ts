@@ -64,6 +64,10 @@ it.skipIf(natsMissing !== '')(
     }
     const ports = addresses.map((address) => new URL(address).port).join()
     expect(await Promise.all(addresses.map(targets))).toEqual([ports, ports, ports])
+    const status = new Process(node, [program, 'cluster', `--url=${addresses[0]}`, 'status'])
+    await status.exited
+    expect(status.log).toContain('node-3')
+    expect(status.log).not.toContain('loopback')
     const drain = new Process(node, [program, 'cluster', `--url=${addresses[0]}`, 'drain', 'node-3'])
     expect(await drain.exited, drain.log).toBe(0)
     expect(drain.log).toMatch(/^node-3 +left .*\n\n.* all is where it should be$/m)

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { basic, startGuarded, tokenLine, tokenOf } from '../support/access/guarded.ts'
+import { compressed, encodeV1 } from '../support/remote-write.ts'
 
 // `rules diff` compares expressions, labels and annotations character by character
 const texts = ['yes', '1e3', '007', '', ' a', 'a: b # c', 'a\n\n', '\n  a\nb', 'a \n', 'é\t"', `${'long  words '.repeat(20)}{{ $value }}`]
@@ -11,9 +12,11 @@ const groups = [
   { name: 'alerts', labels: { a: 'b' }, rules: [{ alert: 'A', expr: '1', for: '5m', keep_firing_for: '1h', annotations }] },
 ]
 
+const tenants = ['shop', 'bank']
 let guarded
 beforeAll(async () => {
-  const access = { scope_label: 'team', tokens: [tokenLine('shop')], grants: [{ tokens: ['shop'], may: ['configure'], scope: ['shop'] }] }
+  const grants = tenants.map((name) => ({ tokens: [name], may: ['configure', 'read', 'write'], scope: [name] }))
+  const access = { scope_label: 'team', tokens: tenants.map(tokenLine), grants }
   guarded = await startGuarded({ access, flags: ['--web.enable-config-api'] })
 })
 afterAll(() => guarded?.stop())
@@ -52,4 +55,20 @@ it('alertmanager load, get and delete', async () => {
   expect(await request('GET', '/api/v1/alerts')).toEqual(config)
   await request('DELETE', '/api/v1/alerts')
   expect(await request('GET', '/api/v1/alerts')).toBeNull()
+})
+
+it.each(['/mimir', '/mimir/prometheus'])('analyze prometheus below %s sees the series of its tenant', async (base) => {
+  const { server } = guarded.nodes[0]
+  for (const name of tenants) {
+    const body = compressed(encodeV1([{ labels: Object.entries({ __name__: `${name}_orders`, job: name }), samples: [[1, Date.now()]] }]))
+    const headers = { ...basic(name, tokenOf(name)), 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' }
+    expect((await fetch(`${server}/api/v1/write`, { method: 'POST', headers, body })).status).toBe(204)
+  }
+  const headers = { ...basic('shop', tokenOf('shop')), 'X-Scope-OrgID': 'shop' }
+  const api = async (path, options = {}) => (await (await fetch(`${server}${base}/api/v1/${path}`, { headers, ...options })).json()).data
+  const names = await api('label/__name__/values')
+  expect(names.filter((name) => name.endsWith('_orders'))).toEqual(['shop_orders'])
+  const body = new URLSearchParams({ query: 'count by (job) (shop_orders or bank_orders)' })
+  expect((await api('query', { method: 'POST', body })).result).toMatchObject([{ metric: { job: 'shop' } }])
+  expect((await fetch(`${server}${base}/api/v1/labels`)).status).toBe(401)
 })

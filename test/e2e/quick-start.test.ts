@@ -104,7 +104,12 @@ it.skipIf(missing)(`the tutorial leads to a dashboard and a delivered alert ${mi
       expect(printed.replace(/^ +/gm, '')).toContain(start.replace(/^ +/gm, ''))
       continue
     }
-    const check = async () => expect(await run(commands)).toMatch(pattern) ?? true
+    const check = async () => {
+      const printed = await run(commands)
+      expect(printed).toMatch(pattern)
+      expect(printed.match(/^WARNING/gm), printed).toEqual(expected.match(/^WARNING/gm))
+      return true
+    }
     await until(commands, check, waitMs, 500)
   }
 

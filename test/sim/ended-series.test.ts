@@ -214,6 +214,20 @@ it('a deleted flood frees its room within half a minute', async () => {
   expect(storage.workers.headBytes).toBeLessThan(60_000)
 })
 
+it('far below the limit, deleted series cease to count although they stay in the head', async () => {
+  const roomy = { ...memory, headBytes: 1e8 }
+  const world = worldOf({ memory: roomy })
+  const storage = await world.open()
+  const sender = new Sender(world, storage)
+  const used = async () => (await world.run(limitStatus(storage, roomy))).limits[0].used
+  await sender.send(0, 5)
+  expect(await used()).toBe(100)
+  await world.run(storage.appender.deleteSeries([{ name: '__name__', kind: '=~', value: 'm[2-9].' }], 0, Infinity))
+  new DeletedSeries(world.clock, null, (idleMs) => sender.receiver.sweep(idleMs)).notifyAll()
+  await world.clock.advance(30_000)
+  expect(await used()).toBe(20)
+})
+
 it('in a hive, rollouts lose nothing on any replica, although nodes crash', async () => {
   const world = new HiveWorld(seededRng(1), { shards: 2, chunkRangeMs, work: 'writes', storage: { memory } })
   calm(world)

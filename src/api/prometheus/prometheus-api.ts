@@ -130,7 +130,7 @@ function prometheusSurface(edge: Edge): Surface {
     return plainError(isRefusal ? errorCodes[thrown.code].status : 500, messageOf(thrown))
   }
   return {
-    routes,
+    routes: [...routes, ...mimirReadRoutes(routes)],
     routePrefix: options.routePrefix,
     externalUrl: options.externalUrl,
     corsOrigin: options.corsOrigin,
@@ -163,6 +163,18 @@ function prometheusSurface(edge: Edge): Surface {
       }
     },
   }
+}
+
+/**
+ * Copies of the routes that read series, below the base URL /mimir, so that mimirtool needs one address for all its commands. They need the
+ * same rights, and count in the same metrics. Other routes are left out: /mimir/api/v1/alerts is an Alertmanager configuration.
+ */
+function mimirReadRoutes(routes: readonly ApiRoute[]): ApiRoute[] {
+  const paths = ['query', 'query_range', 'labels', 'label/:name/values', 'series', 'read'].map((name) => apiPrefix + name)
+  const reading = routes.filter(({ path }) => paths.includes(path))
+  // `mimirtool analyze prometheus` appends /api/v1 to its address. Other clients put Mimir's default prefix in between
+  const bases = ['/mimir', '/mimir/prometheus']
+  return bases.flatMap((base) => reading.map((route) => ({ api: true, label: route.path, ...route, path: base + route.path })))
 }
 
 function prometheusRoutes(edge: Edge): ApiRoute[] {

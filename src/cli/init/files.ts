@@ -17,7 +17,11 @@ export function configurationFiles(directory: string, setup: Setup): NewFile[] {
   const files: NewFile[] = [
     { path: 'prometheus.yml', purpose: 'what to scrape, and how long to keep it', text: prometheusFile(setup) },
     { path: 'alertmanager.yml', purpose: 'whom to notify', text: alertmanagerFile(setup.destinations, setup.heartbeatUrl), isSecret: true },
-    { path: setup.isService ? 'rules/machines.yml' : 'rules.yml', purpose: 'alerts for machines', text: machineRules(setup, backtest) },
+    {
+      path: setup.isService ? 'rules/machines.yml' : 'rules.yml',
+      purpose: 'alerts for machines',
+      text: machineRules(setup, backtest, setup.exporters),
+    },
     { path: 'rules/sites.yml', purpose: 'alerts for web sites', text: siteRules(setup) },
     ...(setup.heartbeatUrl === null ? [] : [{ path: 'rules/heartbeat.yml', purpose: 'an alert that always fires', text: heartbeatRules }]),
     // The server can only watch directories that exist

@@ -1,14 +1,19 @@
 // The alerting rules that `promhive init` writes. Each summary says where and what is wrong, because it is the title of a notification.
 import { printDuration } from '../../model/duration.ts'
-import { knownExporters } from './exporters.ts'
+import { checkAnnotation } from '../../rules/selectors/needs.ts'
+import { knownExporters, type Exporter } from './exporters.ts'
 import { sitesJob } from './prometheus-file.ts'
 
 export type Thresholds = Readonly<{ diskPercent: number; downAfterMs: number }>
 
 const writableDisks = 'and node_filesystem_readonly{fstype!~"tmpfs|ramfs"} == 0'
 
-export function machineRules({ diskPercent, downAfterMs }: Thresholds, backtestCommand: string): string {
-  // Also for exporters that were not found, because `promhive add` may find them later
+export function machineRules({ diskPercent, downAfterMs }: Thresholds, backtestCommand: string, found: readonly Exporter[] = []): string {
+  // Also for exporters that were not found, because `promhive add` may find them later. Their missing metrics deserve no warning
+  const optional = (job: string): string =>
+    found.some((exporter) => exporter.job === job)
+      ? ''
+      : `\n          ${checkAnnotation}: 'false' # no warning if you do not run this exporter`
   const serviceRules = knownExporters
     .filter(({ upMetric }) => upMetric !== undefined)
     .map(
@@ -19,7 +24,7 @@ export function machineRules({ diskPercent, downAfterMs }: Thresholds, backtestC
         labels:
           severity: critical
         annotations:
-          summary: 'The exporter at {{ $labels.instance }} cannot reach ${job}'
+          summary: 'The exporter at {{ $labels.instance }} cannot reach ${job}'${optional(job)}
 `,
     )
   return `# Alerting rules. An alert fires when its expression has had a result for the time in "for".

@@ -1,9 +1,10 @@
 // Finds the selectors without whose series an expression has no result.
-import { metricNameLabel } from '../../model/labels.ts'
+import { labelValue, metricNameLabel } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import type { Binary, Expr, VectorSelector } from '../../promql/ast.ts'
 import { childrenOf } from '../../promql/walk.ts'
 import { msOf } from '../inputs.ts'
+import type { RuleOptions } from '../options.ts'
 
 /** `reachMs`: how far its offsets and ranges reach into the past. */
 export type SelectorNeed = Readonly<{ kind: 'selector'; matchers: readonly Matcher[]; reachMs: number }>
@@ -12,8 +13,15 @@ export type SeriesNeed = SelectorNeed | Readonly<{ kind: 'all' | 'any'; parts: r
 export const vanishedMetricsName = 'promhive_rule_metric_vanished'
 
 /** These have series only while something is wrong. */
-const usuallyEmpty = new Set(['ALERTS', 'ALERTS_FOR_STATE', vanishedMetricsName])
+export const usuallyEmpty: ReadonlySet<string> = new Set(['ALERTS', 'ALERTS_FOR_STATE', vanishedMetricsName])
 const nothing: SeriesNeed = { kind: 'all', parts: [] }
+
+/** With the value "false", this annotation says that the metrics of an alerting rule may be missing. */
+export const checkAnnotation = 'promhive_check_selectors'
+
+export function areSelectorsChecked(rule: RuleOptions): boolean {
+  return rule.kind === 'record' || labelValue(rule.annotations, checkAnnotation) !== 'false'
+}
 
 export function needOf(expr: Expr, reachMs = 0): SeriesNeed {
   switch (expr.kind) {

@@ -128,12 +128,14 @@ function summaryOf({ settings, config, membership }: SetupDependencies, { target
   return { node: membership.number, flags: [...flags, ...given], jobs: [...jobs] }
 }
 
-function* ownWarnings({ settings, config, isBucketDirectory }: SetupDependencies, discovered: Discovered): Iterable<string> {
+function* ownWarnings({ settings, config, isBucketDirectory, membership }: SetupDependencies, discovered: Discovered): Iterable<string> {
   const { flags, features } = settings
   if (flags['web.enable-otlp-receiver'] && features.has('otlp-deltatocumulative'))
     yield 'Each node adds up only the OTLP deltas that it receives. Send all deltas of a series to one node, or send cumulative metrics'
   if (isBucketDirectory)
     yield 'A FILESYSTEM bucket must be the same directory on all nodes. Mount a shared file system, or use object storage'
+  // Nodes that reach each other on loopback, like those of `npm run hive`, run on one machine
+  if (membership.table.nodes.every(({ state, address }) => state === 'left' || isLoopbackUrl(address))) return
   // The embedded Pushgateways have the same groups, and a prober reports on its `target`, not on its own machine
   const gatewayPorts = flags['pushgateway.web.listen-address'].map((address) => /:(\d+)$/.exec(address)?.[1])
   const isSameEverywhere = (url: string): boolean => /[?&]target=/.test(url) || gatewayPorts.includes(/:(\d+)\//.exec(url)?.[1] ?? '')

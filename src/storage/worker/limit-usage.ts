@@ -30,7 +30,7 @@ export function limitUsage(head: Head, shards: ReadonlyMap<number, Shard>, { ser
   return {
     shards: shards.size,
     series: head.live,
-    ended: limiters.reduce((sum, limiter) => sum + limiter.retirableSeries(), 0),
+    ended: limiters.reduce((sum, limiter) => sum + limiter.replaceableSeries(), 0),
     bytes: Math.max(
       headBytes(head),
       limiters.reduce((sum, { bytesAtLeast }) => sum + bytesAtLeast, 0),

@@ -269,10 +269,12 @@ export class SeriesLimiter {
     return memory === null ? Infinity : Math.max(memory.freeBytes, memory.bytesMax * lateLeast.part, lateLeast.bytes)
   }
 
-  /** The number of series that would make room for new ones. */
-  retirableSeries(): number {
+  /** The number of series in the head that would make room for new ones: those that no longer count, and those that can be retired. */
+  replaceableSeries(): number {
+    if (this.#memory === null) return 0
+    const { usage } = this
     const retirement = endedBy(this.#maxTimeMs)
-    return this.#memory?.mayRetire === true && !this.usage.isFlood(retirement) ? this.usage.retirable(retirement).length : 0
+    return usage.countUnused() + (this.#memory.mayRetire && !usage.isFlood(retirement) ? usage.retirable(retirement).length : 0)
   }
 
   /** A lower bound for the memory that counts for the limit. */

@@ -226,6 +226,14 @@ export class SeriesUsage {
     return count
   }
 
+  /** The number of series in the head that no longer count for its memory, such as deleted ones. Takes a pass over the head. */
+  countUnused(): number {
+    const { alive, shards, count: end } = this.#head
+    let count = 0
+    for (let series = 0; series < end; series++) if (shards[series] === this.#shard && alive[series] === 1 && !this.isKept(series)) count++
+    return count
+  }
+
   /** Must be called when a series becomes active (1) or ceases to be (−1) through a ref. */
   change(series: number, by: 1 | -1): void {
     const counts = this.#counts

@@ -73,6 +73,21 @@ describe('a backtest', () => {
     expect(warnings[0]).toBe('A: temperature has samples only in the last 1h of 1d')
   })
 
+  it('warns once if the samples of all rules begin late', async () => {
+    const rules = fileOf({ alert: 'A', expr: 'temperature > errors_total' }, { alert: 'B', expr: 'temperature > 0' })
+    expect((await run(hosts(), rules, { startMs: startMs - 23 * 3_600_000 })).warnings).toEqual([
+      'All metrics of these rules have samples only in the last 1h of 1d. Choose a shorter time range',
+      'Notifications are unknown: none',
+    ])
+  })
+
+  it.each([{ expr: 'pg_up == 0', annotations: { promhive_check_selectors: 'false' } }, { expr: 'promhive_rule_metric_vanished' }])(
+    'does not warn of a metric that may be missing: %j',
+    async (rule) => {
+      expect((await run(hosts(), fileOf({ alert: 'A', ...rule }))).warnings).toEqual(['Notifications are unknown: none'])
+    },
+  )
+
   it.each([
     [{}, []],
     [{ host: 'c' }, ['temperature{host="c"}']],

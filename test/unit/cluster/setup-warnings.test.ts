@@ -15,9 +15,9 @@ function newHive() {
   const clock = simulatedClock(0)
   const nats = simulatedNats(clock, seededRng(1))
   const nodes = []
-  function start({ flags = [], yaml = '', urls = [], alertmanagers = [], isBucketDirectory = false, configuration = 'same' }) {
+  function start({ flags = [], yaml = '', urls = [], alertmanagers = [], isBucketDirectory = false, configuration = 'same', host = 'n' }) {
     const number = nodes.length
-    nodes.push({ number, name: `n${number}`, state: 'member', configuration })
+    nodes.push({ number, name: `n${number}`, state: 'member', configuration, address: `http://${host}:${9090 + number}` })
     const { config } = parseConfig(`scrape_configs: [{job_name: j}]\n${yaml}`, '/p.yml', { ...memoryFiles({}), env: () => undefined })
     const logged = []
     const warnings = new SetupWarnings({
@@ -56,6 +56,18 @@ it.each([
   expect(warnings.list).toEqual(expected === null ? [] : [expect.stringMatching(expected)])
   await clock.advance(30_000)
   expect(logged).toEqual(warnings.list)
+})
+
+it('does not warn of loopback addresses while all nodes are on one machine', async () => {
+  const { clock, start } = newHive()
+  const setup = { urls: ['http://localhost:9090/metrics'] }
+  const { warnings } = start({ ...setup, host: '127.0.0.1' })
+  start({ ...setup, host: '[::1]' })
+  await clock.advance(30_000)
+  expect(warnings.list).toEqual([])
+  start({ ...setup, host: 'other' })
+  await clock.advance(30_000)
+  expect(warnings.list).toEqual([expect.stringMatching(/loopback address/)])
 })
 
 it('warns while nodes have had different flags or targets for a minute', async () => {
