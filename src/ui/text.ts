@@ -206,6 +206,8 @@ export function bytesText(bytes: number): string {
   return `${value < 10 && unit > 0 ? value.toFixed(1) : Math.round(value)} ${units[unit]!}`
 }
 
+export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
+
 /** A message of the server, with a full stop. Its first letter stays, because it may be that of a name. */
 export const sentence = (message: string): string => message.replace(/[^.!?]$/, '$&.')
 

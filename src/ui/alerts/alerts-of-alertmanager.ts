@@ -89,6 +89,16 @@ export function lostMessages(history: HistoryResponse | undefined): ReadonlyMap<
   return lost
 }
 
+/** By the fingerprint of an alert: the time of the last notification that was delivered. */
+export function notificationTimes(history: HistoryResponse | undefined): ReadonlyMap<string, number> {
+  const times = new Map<string, number>()
+  for (const { decision, at, lastAt = at, alerts } of history?.decisions ?? []) {
+    if (decision !== 'sent') continue
+    for (const { fingerprint } of alerts) times.set(fingerprint, Math.max(times.get(fingerprint) ?? 0, Date.parse(lastAt)))
+  }
+  return times
+}
+
 /** Finds an alert in the Alertmanager, where it may have additional external labels. Fast, because there may be thousands of alerts. */
 export function finderOf<T extends Readonly<{ labels: LabelSet }>>(sent: readonly T[]): (labels: LabelSet) => T | undefined {
   /** Alerts by their label names, then by their values. Alerts of the same rule usually have the same names. */

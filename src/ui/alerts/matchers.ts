@@ -29,9 +29,12 @@ function unquoted(text: string): string | null {
   }
 }
 
-export function matcherText({ name, value, isRegex, isEqual }: Matcher): string {
+export const operatorOf = ({ isRegex, isEqual }: Matcher): string => `${isEqual ? '=' : '!'}${isRegex ? '~' : isEqual ? '' : '='}`
+
+export function matcherText(matcher: Matcher): string {
+  const { name, value } = matcher
   const shown = /^[a-zA-Z_][\w.:]*$/.test(name) ? name : JSON.stringify(name)
-  return `${shown}${isEqual ? '=' : '!'}${isRegex ? '~' : isEqual ? '' : '='}${JSON.stringify(value)}`
+  return `${shown}${operatorOf(matcher)}${JSON.stringify(value)}`
 }
 
 export const matchersText = (matchers: readonly Matcher[]): string => matchers.map(matcherText).join(', ')

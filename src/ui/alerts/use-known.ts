@@ -6,8 +6,8 @@ import { useApi } from '../server/load.ts'
 import { alertsOf, type SentAlert, type SentGroup } from './alerts-of-alertmanager.ts'
 
 /** @param useLoaded `useApiState` if the caller passes `sources` to a `LoadBoundary` itself. */
-export function useKnown(useLoaded = useApi) {
-  const isShown = showsAlertmanager(useFlags())
+export function useKnown(useLoaded = useApi, isWanted = true) {
+  const isShown = showsAlertmanager(useFlags()) && isWanted
   const groups = useLoaded<readonly SentGroup[]>(isShown ? 'alertmanager/api/v2/alerts/groups' : '', {}, 10_000)
   const silences = useLoaded<readonly NamedSilence[]>(isShown ? 'alertmanager/api/v2/silences' : '', {}, 30_000)
   const known = useMemo(

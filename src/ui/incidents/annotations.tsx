@@ -4,7 +4,8 @@ import { Long } from '../design/labels.tsx'
 import { WebLink } from '../design/web-link.tsx'
 import { shortened, type LabelSet } from '../text.ts'
 import { splitAtLinks } from './links-in-text.ts'
-import './incidents.css'
+import { classes } from '../design/classes.ts'
+import styles from './incident-annotations.module.css'
 
 const sentences = ['summary', 'description']
 
@@ -14,7 +15,7 @@ export function Annotations({ annotations }: { annotations: LabelSet }) {
     ...Object.keys(annotations).filter((name) => !sentences.includes(name)),
   ]
   return names.map((name) => (
-    <p key={name} class={`incident-annotation ${name === 'summary' ? 'incident-summary' : ''}`}>
+    <p key={name} class={classes(styles.annotation, name === 'summary' && styles.summary, !sentences.includes(name) && 'small')}>
       {!sentences.includes(name) && <span class="quiet">{name}: </span>}
       <bdi>
         {splitAtLinks(annotations[name]!).map((part, i) => (

@@ -1,18 +1,42 @@
-// Events with their exact times, one in each line.
+// Events with their exact times and icons, along a vertical line.
+import {
+  ArrowDown,
+  ArrowUp,
+  Bell,
+  BellOff,
+  Check,
+  Clock,
+  Dot,
+  FileCog,
+  MailX,
+  Rocket,
+  RotateCw,
+  Send,
+  TriangleAlert,
+  UserCheck,
+} from 'lucide'
+import { useState } from 'preact/hooks'
 import { eventText, type TimelineRow } from '../../../protocols/http/incident-text.ts'
 import type { Incident, IncidentEvent } from '../../../protocols/http/incidents.ts'
-import { useState } from 'preact/hooks'
-import { integrationText } from '../parts/decisions.tsx'
 import { Button } from '../design/button.tsx'
+import { Icon } from '../design/icon.tsx'
 import { Long } from '../design/labels.tsx'
-import { State } from '../design/state.tsx'
+import { integrationText } from '../parts/decisions.tsx'
+import styles from './incident-events.module.css'
 import { exactClock, formatWith } from './incident-text.ts'
-import './incidents.css'
 
-export type ShownEvent = TimelineRow & Readonly<{ level: 'good' | 'bad' | 'waiting' | 'off'; link?: string; isChange?: boolean }>
+// prettier-ignore
+const icons = {
+  pending: Clock, fired: TriangleAlert, ended: Check,
+  notified: Send, failed: MailX, acknowledged: UserCheck, silenced: BellOff, inhibited: BellOff, muted: BellOff, unsilenced: Bell,
+  down: ArrowDown, up: ArrowUp, started: RotateCw, deployed: Rocket, reloaded: FileCog,
+}
+
+export type ShownEvent = TimelineRow &
+  Readonly<{ level: 'good' | 'bad' | 'waiting' | 'off'; kind?: keyof typeof icons; link?: string; isChange?: boolean }>
 
 function levelOf(event: IncidentEvent): ShownEvent['level'] {
-  if (event.kind === 'notified') return event.outcome === 'sent' ? 'good' : 'bad'
+  if (event.kind === 'notified') return event.outcome === 'sent' ? 'off' : 'bad'
   if (event.kind === 'ended') return event.reason === 'resolved' ? 'good' : 'off'
   return event.kind === 'fired' ? 'bad' : event.kind === 'pending' ? 'waiting' : 'off'
 }
@@ -27,6 +51,7 @@ export function recordedEvents({ timeline, firedMs }: Incident, linksSilences: b
       formatWith((ms) => exactClock(ms, event.atMs)),
     ),
     level: levelOf(event),
+    kind: event.kind === 'notified' && event.outcome === 'failed' ? 'failed' : event.kind,
     isChange: ['pending', 'fired', 'ended'].includes(event.kind),
     ...(linksSilences && event.kind === 'silenced' && { link: `silences?id=${event.silenceId}` }),
   }))
@@ -45,12 +70,14 @@ export function EventList({ events, dayMs, shownMax = Infinity }: Props) {
   if (events.length === 0) return null
   return (
     <>
-      <ol class="incident-events">
-        {(isWhole ? events : events.slice(0, shownMax)).map(({ atMs, text, level, link, isChange = false }, i) => (
-          <li key={i} class={isChange ? 'incident-change' : undefined}>
+      <ol class={styles.events}>
+        {(isWhole ? events : events.slice(0, shownMax)).map(({ atMs, text, level, kind, link, isChange = false }, i) => (
+          <li key={i} data-level={kind === 'pending' ? 'waiting' : level} data-change={isChange || undefined}>
             <time dateTime={new Date(atMs).toISOString()}>{exactClock(atMs, dayMs)}</time>
-            <State of={level}>{null}</State>
-            <span>{link === undefined ? <Long text={text} /> : <a href={link}>{text.slice(0, 500)}</a>}</span>
+            <span class={styles.mark}>
+              <Icon of={kind === undefined ? Dot : icons[kind]} />
+            </span>
+            <span class={styles.text}>{link === undefined ? <Long text={text} /> : <a href={link}>{text.slice(0, 500)}</a>}</span>
           </li>
         ))}
       </ol>

@@ -1,44 +1,39 @@
 // A graph of an alert's expression and the threshold it is compared with. The times when it was pending or firing are from the record.
-import { useMemo } from 'preact/hooks'
+import { useMemo, useState } from 'preact/hooks'
 import { incidentStates, type IncidentList } from '../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
 import { selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { columnsOf } from '../graphs/columns.ts'
 import { smallest } from '../graphs/extremes.ts'
-import { Button } from '../design/button.tsx'
 import { Plot, type Shade } from '../graphs/plot.tsx'
 import { useApi } from '../server/load.ts'
-import { durationText, seriesText, shortNumber, timeText, type LabelSet } from '../text.ts'
+import { durationText, seriesText, timeText, type LabelSet } from '../text.ts'
 import { incidentsApi, inSeconds, type Range } from './incident-text.ts'
+import { valueText } from '../graphs/values.ts'
+import styles from './incident-graph.module.css'
 
-const minuteMs = 60_000
 const steps = 500
 const linesMax = 20
-const lengthMsMin = 10_000
 
-export type GraphProps = Readonly<{
+type Props = Readonly<{
   expr: string
   forMs: number
   labels: LabelSet
   unit: string
-  /** The incident, which is shown with the time around it unless the user has chosen a range. */
-  around: Readonly<{ startMs: number; endMs: number | null }>
-  chosen: Range | null
-  choose: (range: Range | null) => void
+  range: Range
+  zoom: (startMs: number, endMs: number) => void
   now: number
 }>
 
-function defaultRange({ startMs, endMs }: GraphProps['around'], now: number): Range {
-  const marginMs = ((endMs ?? now) - startMs) / 3
-  return { startMs: startMs - Math.max(10 * minuteMs, marginMs), endMs: Math.min(now, (endMs ?? now) + Math.max(5 * minuteMs, marginMs)) }
-}
-
-export function IncidentGraph({ expr, forMs, labels, unit, around, chosen, choose, now }: GraphProps) {
+export function IncidentGraph({ expr, forMs, labels, unit, range: wanted, zoom, now }: Props) {
+  /** The index of the time under the pointer. */
+  const [at, setAt] = useState<number | null>(null)
   const parts = useApi<QueryParts>('api/promhive/query_parts', { query: expr }).answer?.data
-  const wanted = chosen ?? defaultRange(around, now)
   const stepMs = Math.ceil((wanted.endMs - wanted.startMs) / steps / 1000) * 1000
   const [startMs, endMs] = [Math.floor(wanted.startMs / stepMs) * stepMs, Math.floor(wanted.endMs / stepMs) * stepMs]
+  // A range may reach into the future, where an active incident must not be drawn
+  const activeUntilMs = Math.min(endMs, now)
   const range = inSeconds({ startMs, endMs })
   const comparison = parts?.comparison ?? null
   const query = comparison?.text ?? expr
@@ -51,63 +46,39 @@ export function IncidentGraph({ expr, forMs, labels, unit, around, chosen, choos
   const shades = useMemo(
     () =>
       (incidents ?? []).flatMap((one): Shade[] => [
-        { fromMs: one.startMs, toMs: one.firedMs ?? one.endMs ?? endMs, kind: 'waiting' },
-        ...(one.firedMs === null ? [] : [{ fromMs: one.firedMs, toMs: one.endMs ?? endMs, kind: 'bad' } as const]),
+        { fromMs: one.startMs, toMs: one.firedMs ?? one.endMs ?? activeUntilMs, kind: 'waiting' },
+        ...(one.firedMs === null ? [] : [{ fromMs: one.firedMs, toMs: one.endMs ?? activeUntilMs, kind: 'bad' } as const]),
       ]),
-    [incidents, endMs],
+    [incidents, activeUntilMs],
   )
-  const zoom = (fromMs: number, toMs: number): void => {
-    const [lengthMs, lastMs] = [Math.max(lengthMsMin, toMs - fromMs), Math.min(now, toMs)]
-    choose({ startMs: Math.round(lastMs - lengthMs), endMs: Math.round(lastMs) })
-  }
-  const lengthMs = wanted.endMs - wanted.startMs
-  const move = (start: number, end: number) => () => zoom(wanted.startMs + start * lengthMs, wanted.endMs + end * lengthMs)
-  // Zooming in removes the time around the incident first
-  const [beforeMs, afterMs] = [around.startMs - wanted.startMs, wanted.endMs - (around.endMs ?? wanted.endMs)]
-  const share = beforeMs > 0 && afterMs >= 0 && beforeMs < lengthMs ? beforeMs / (beforeMs + afterMs) : 0.5
+  const names = useMemo(() => shown.map(({ metric }) => seriesText(metric)), [shown])
+  const [time, value] = at === null ? [] : [data[0][at], data[1]?.[at]]
   return (
-    <section class="panel">
-      <p class="line">
-        <code class="name">{query}</code>
+    <>
+      <Plot
+        {...{ data, startMs, endMs, shades, zoom, unit, names }}
+        heightPx={240}
+        threshold={comparison?.threshold ?? null}
+        pointed={setAt}
+        pointedText={
+          time === undefined ? 'now' : `${timeText(time * 1000)}: ${typeof value === 'number' ? valueText(value, unit) : 'no value'}`
+        }
+        label={`The expression of the alert from ${timeText(startMs)} to ${timeText(endMs)}`}
+      />
+      <p class={styles.legend}>
         {comparison !== null && (
-          <span class="quiet">
-            {' '}
-            fires where it is {comparison.operator} {shortNumber(comparison.threshold)}
+          <span data-sign="threshold">
+            Fires when {comparison.operator} {valueText(comparison.threshold, unit)}
             {forMs > 0 && ` for ${durationText(forMs)}`}
           </span>
         )}
+        <span data-sign="pending">Pending</span>
+        <span data-sign="firing">Firing</span>
+        {shown.length > 1 && <span>{shown.length} series</span>}
+        {shown.length === 1 && differences(labels, shown[0]!.metric) > 0 && <span>Closest series: {names[0]!.slice(0, 300)}</span>}
+        {lines !== null && shown.length === 0 && <b>No data in this time range</b>}
       </p>
-      <Plot
-        data={data}
-        startMs={startMs}
-        endMs={endMs}
-        heightPx={220}
-        threshold={comparison?.threshold ?? null}
-        shades={shades}
-        zoom={zoom}
-        unit={unit}
-        label={`The expression of the alert from ${timeText(startMs)} to ${timeText(endMs)}`}
-      />
-      <div class="bar">
-        <span class="quiet name">
-          <i class="shade waiting" /> pending <i class="shade bad" /> firing
-          {shown.length > 1 && ` – ${shown.length} series`}
-          {shown.length === 1 && differences(labels, shown[0]!.metric) > 0 && ` – ${seriesText(shown[0]!.metric).slice(0, 300)}`}
-          {lines !== null && shown.length === 0 && ' – the expression has no values in this time'}
-        </span>
-        <span class="chips push" role="group" aria-label="Time of the graph">
-          {chosen !== null && <Button onClick={() => choose(null)}>Reset</Button>}
-          <Button aria-label="Earlier" onClick={move(-0.5, -0.5)}>
-            ‹
-          </Button>
-          <Button onClick={move(share / 2, (share - 1) / 2)}>Zoom in</Button>
-          <Button onClick={move(-0.5, 0.5)}>Zoom out</Button>
-          <Button aria-label="Later" onClick={move(0.5, 0.5)}>
-            ›
-          </Button>
-        </span>
-      </div>
-    </section>
+    </>
   )
 }
 

@@ -1,48 +1,78 @@
 // A list of incidents, each with its state, time, length and who knew about it.
+import { BellOff, Send, UserCheck, type IconNode } from 'lucide'
 import type { ListedIncident } from '../../../protocols/http/incidents.ts'
+import { Icon } from '../design/icon.tsx'
 import { Labels } from '../design/labels.tsx'
+import { List } from '../design/list.tsx'
 import { State } from '../design/state.tsx'
-import { shortened } from '../text.ts'
-import { exactClock, incidentLink, lengthOf, stateOf } from './incident-text.ts'
-import './incidents.css'
+import { capitalized, shortened } from '../text.ts'
+import styles from './incident-rows.module.css'
+import { exactClock, incidentLink, lengthOf, stateOf, type Range } from './incident-text.ts'
 
-/** @param without labels that the page has already shown. */
-type Props = Readonly<{ incidents: readonly ListedIncident[]; now: number; without?: readonly string[] }>
+type Props = Readonly<{
+  incidents: readonly ListedIncident[]
+  now: number
+  /** Labels that the page has already shown. */
+  without?: readonly string[]
+  /** Each row shows where its incident lies within this range. */
+  range?: Range
+}>
 
-export function IncidentRows({ incidents, now, without = [] }: Props) {
+export function IncidentRows({ incidents, now, without = [], range }: Props) {
   if (incidents.length === 0) return null
   return (
-    <ol class="incident-rows">
-      {incidents.map((incident) => {
-        const { id, labels, annotations, startMs, firedMs, endMs } = incident
-        const { of, word } = stateOf(incident)
-        const fromMs = firedMs ?? startMs
-        return (
-          <li key={id}>
-            <div>
-              <a href={incidentLink(id)}>{(labels['alertname'] ?? 'Without a name').slice(0, 200)}</a>{' '}
-              <Labels labels={labels} without={['alertname', ...without]} />
-              <p>{shortened(annotations['summary'] ?? '').slice(0, 300)}</p>
-              <p class="quiet">{handlingOf(incident)}</p>
-            </div>
-            <div>
-              <span>{endMs === null ? `since ${exactClock(fromMs)}` : `${exactClock(fromMs)} – ${exactClock(endMs, fromMs)}`}</span>
-              <span>
-                <State of={of}>{word}</State> {endMs === null ? 'for' : incident.state === 'cleared' ? 'in' : 'after'}{' '}
-                {lengthOf(incident, now)}
-              </span>
-            </div>
-          </li>
-        )
-      })}
-    </ol>
+    <div class={styles.container} role="group" aria-label="Incidents">
+      <List>
+        {incidents.map((incident) => {
+          const { id, labels, annotations, startMs, firedMs, endMs } = incident
+          const { of, word } = stateOf(incident)
+          const fromMs = firedMs ?? startMs
+          return (
+            <li key={id} class={styles.row} data-state={of}>
+              <div class={styles.state}>
+                <State of={of} isBadge>
+                  {capitalized(word)}
+                </State>
+              </div>
+              <div class={styles.subject}>
+                <a href={incidentLink(id)}>{(labels['alertname'] ?? 'Without a name').slice(0, 200)}</a>{' '}
+                {shortened(annotations['summary'] ?? '').slice(0, 300)}
+                <div class={styles.details}>
+                  <Labels labels={labels} without={['alertname', ...without]} />
+                  {handlingOf(incident).map(([icon, text]) => (
+                    <span key={text}>
+                      <Icon of={icon} /> {text}
+                    </span>
+                  ))}
+                </div>
+              </div>
+              <div class={styles.time}>
+                <span>{endMs === null ? `since ${exactClock(fromMs)}` : `${exactClock(fromMs)} – ${exactClock(endMs, fromMs)}`}</span>
+                <b>{lengthOf(incident, now)}</b>
+                {range !== undefined && <Track startMs={fromMs} endMs={endMs ?? now} range={range} hasFired={firedMs !== null} />}
+              </div>
+            </li>
+          )
+        })}
+      </List>
+    </div>
   )
 }
 
-function handlingOf({ receivers, acknowledgedBy, wasSilenced }: ListedIncident): string {
+/** Incidents of the same time have their bars above each other. */
+function Track({ startMs, endMs, range, hasFired }: Range & Readonly<{ range: Range; hasFired: boolean }>) {
+  const percentOf = (ms: number): number => 100 * Math.max(0, Math.min(1, (ms - range.startMs) / (range.endMs - range.startMs)))
+  return (
+    <span class={styles.track} data-fired={hasFired || undefined}>
+      <i style={{ left: `min(${percentOf(startMs)}%, 100% - 4px)`, width: `${percentOf(endMs) - percentOf(startMs)}%` }} />
+    </span>
+  )
+}
+
+function handlingOf({ receivers, acknowledgedBy, wasSilenced }: ListedIncident): (readonly [IconNode, string])[] {
   return [
-    ...(receivers.length > 0 ? [`paged ${receivers.join(', ')}`] : []),
-    ...(acknowledgedBy === null ? [] : [`acknowledged${acknowledgedBy === '' ? '' : ` by ${acknowledgedBy}`}`]),
-    ...(wasSilenced ? ['silenced'] : []),
-  ].join(' · ')
+    receivers.length > 0 && ([Send, `Notified ${receivers.join(', ')}`] as const),
+    acknowledgedBy !== null && ([UserCheck, `Acknowledged${acknowledgedBy === '' ? '' : ` by ${acknowledgedBy}`}`] as const),
+    wasSilenced && ([BellOff, 'Silenced'] as const),
+  ].filter((one) => one !== false)
 }

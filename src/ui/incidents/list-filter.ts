@@ -2,9 +2,8 @@
 import { incidentStates } from '../../../protocols/http/incidents.ts'
 import { escapedRegex, matchersText, readMatchers } from '../alerts/matchers.ts'
 import { readDuration } from '../text.ts'
-import { timeIn } from './ranges.ts'
-
-export const lastDefault = '24h'
+import { resolveRange, type TimeRange } from '../time/range.ts'
+import { timeOf } from '../time/times.ts'
 
 /** Matchers, or a part of an alert's name or of its instance. Null if the text has an operator but is not a list of matchers. */
 export function selectorsOf(search: string): string[] | null {
@@ -16,15 +15,22 @@ export function selectorsOf(search: string): string[] | null {
   return text === '' ? [] : ['alertname', 'instance'].map((name) => `{${name}=~${JSON.stringify(`(?i).*${escapedRegex(text)}.*`)}}`)
 }
 
-export function listFilter(parameters: URLSearchParams, now: number) {
-  const [fromMs, endMs] = [timeIn(parameters, 'from'), timeIn(parameters, 'to')]
-  const lastMs = readDuration(parameters.get('last') ?? '') ?? readDuration(lastDefault)!
+/** The range of an address without `from`: the duration `last`, or a day, before `to`. */
+export function defaultRange(parameters: URLSearchParams): TimeRange {
+  const last = parameters.get('last') ?? ''
+  const [lastMs, to] = [readDuration(last), parameters.get('to') ?? 'now']
+  const endMs = to.startsWith('now') ? null : timeOf(to, 0, true)
+  if (endMs !== null) return { from: new Date(Math.max(0, endMs - (lastMs ?? 86_400_000))).toISOString(), to }
+  return { from: `now-${lastMs === null ? '24h' : /^\d+[smhdwy]$/.test(last) ? last : `${Math.ceil(lastMs / 1000)}s`}`, to: 'now' }
+}
+
+export function listFilter(parameters: URLSearchParams, range: TimeRange, now: number) {
+  const { startMs, endMs } = resolveRange(range, now)
   return {
-    startMs: fromMs ?? Math.max(0, (endMs ?? now) - lastMs),
+    range,
+    startMs: Math.max(0, startMs),
     /** Null: now. */
-    endMs,
-    lastMs,
-    followsClock: fromMs === null && endMs === null,
+    endMs: range.to === 'now' ? null : endMs,
     selectors: selectorsOf(parameters.get('search') ?? ''),
     receiver: parameters.get('receiver') ?? '',
     states: incidentStates.filter((state) => parameters.getAll('state').includes(state)),

@@ -91,6 +91,8 @@ async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
   }
 }
 
+const verbs = { pending: 'became pending', fired: 'began to fire', ended: 'was resolved' }
+
 function alertEvents(incidents: readonly ListedIncident[], subject: Subject, range: Range): NearbyEvent[] {
   const isInRange = (ms: number | null): ms is number => ms !== null && ms >= range.startMs && ms <= range.endMs
   const beginOf = ({ firedMs, startMs }: ListedIncident): number => firedMs ?? startMs
@@ -103,20 +105,34 @@ function alertEvents(incidents: readonly ListedIncident[], subject: Subject, ran
     if (begun.length > namesakesMax) {
       const link = listLink({ search: `alertname=${JSON.stringify(name)}`, ...rangeParameters(range) })
       return [
-        { atMs: smallest(begun.map(beginOf)), text: `${name}: the first of ${begun.length} alerts began`, labels, level: 'bad', link },
+        {
+          atMs: smallest(begun.map(beginOf)),
+          text: `${name}: the first of ${begun.length} alerts began`,
+          labels,
+          level: 'bad',
+          kind: 'fired',
+          link,
+        },
       ]
     }
     const ended = some.filter(({ endMs, endReason }) => isInRange(endMs) && endReason === 'resolved')
-    const event = (one: ListedIncident, atMs: number, verb: string, level: NearbyEvent['level']): NearbyEvent => {
+    const event = (one: ListedIncident, atMs: number, kind: keyof typeof verbs): NearbyEvent => {
       const shared = new Set(
         Object.keys(one.labels).filter((label) => label === 'alertname' || one.labels[label] === subject.labels[label]),
       )
       const text = `${name} ${seriesText(one.labels, shared).replace(/^\{\}$/, '')}`.trim()
-      return { atMs, text: `${text} ${verb}`, labels: one.labels, level, link: incidentLink(one.id) }
+      return {
+        atMs,
+        text: `${text} ${verbs[kind]}`,
+        labels: one.labels,
+        level: kind === 'ended' ? 'good' : 'bad',
+        kind,
+        link: incidentLink(one.id),
+      }
     }
     return [
-      ...begun.map((one) => event(one, beginOf(one), one.firedMs === null ? 'became pending' : 'began to fire', 'bad')),
-      ...(ended.length > namesakesMax ? [] : ended.map((one) => event(one, one.endMs!, 'was resolved', 'good'))),
+      ...begun.map((one) => event(one, beginOf(one), one.firedMs === null ? 'pending' : 'fired')),
+      ...(ended.length > namesakesMax ? [] : ended.map((one) => event(one, one.endMs!, 'ended'))),
     ]
   })
 }

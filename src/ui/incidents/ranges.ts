@@ -1,14 +1,21 @@
-// Time ranges in the addresses of the pages of incidents: `from` and `to` in UTC, or `last` with a duration.
+// Time ranges of the pages of incidents.
 import { nightHours } from '../../../protocols/http/incidents.ts'
 import { readTime, timeText } from '../text.ts'
 import type { Range } from './incident-text.ts'
+import { rangeBetween, type TimeRange } from '../time/range.ts'
 
 export const rangeParameters = ({ startMs, endMs }: Range) => ({ from: new Date(startMs).toISOString(), to: new Date(endMs).toISOString() })
 
-/** Null if the parameter is missing or is no time. */
-export function timeIn(parameters: URLSearchParams, name: 'from' | 'to'): number | null {
-  const ms = Date.parse(parameters.get(name) ?? '')
-  return Number.isNaN(ms) ? null : ms
+const minuteMs = 60_000
+
+/** An incident with the time before and after it. The range follows the clock until that time has passed. */
+export function rangeAround(incident: Readonly<{ startMs: number; endMs: number | null }> | undefined, now: number): TimeRange {
+  if (incident === undefined) return { from: 'now-1h', to: 'now' }
+  const { startMs, endMs } = incident
+  const marginMs = ((endMs ?? now) - startMs) / 3
+  const lastMs = (endMs ?? now) + Math.max(5 * minuteMs, marginMs)
+  const range = rangeBetween(startMs - Math.max(10 * minuteMs, marginMs), lastMs)
+  return lastMs > now ? { ...range, to: 'now' } : range
 }
 
 /** The night that ends today in the viewer's time zone. */

@@ -1,13 +1,13 @@
 // The rules that paged most, at night, or for a short time, each with a link to its backtest.
-import { useState } from 'preact/hooks'
-import { nightHours, shortIncidentMs, type IncidentSummary } from '../../../protocols/http/incidents.ts'
+import { FlaskConical } from 'lucide'
+import { useMemo, useState } from 'preact/hooks'
+import { shortIncidentMs, type IncidentSummary } from '../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import { draftOfRule } from '../pages/draft/draft-rule.ts'
-import { Button } from '../design/button.tsx'
+import { Button, LinkButton } from '../design/button.tsx'
 import { useApi } from '../server/load.ts'
 import { countText, durationText } from '../text.ts'
-import { zoneName } from './incident-text.ts'
-import './incidents.css'
+import { LongTable } from '../design/long-table.tsx'
 
 const short = `Under ${durationText(shortIncidentMs)}`
 /** Without a receiver that was notified, as with separate Alertmanagers, all incidents are counted. */
@@ -32,54 +32,52 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
   const hasPages = summary.total.paged > 0
   const columns = Object.entries(hasPages ? columnsOfPages : columnsOfIncidents) as [Column, string][]
   const by = columns.find(([name]) => name === order)?.[0] ?? (hasPages ? 'paged' : 'incidents')
-  const shown = summary.rules.toSorted((a, b) => b[by] - a[by]).slice(0, isLong ? manyRules : fewRules)
+  const shown = useMemo(
+    () => summary.rules.toSorted((a, b) => b[by] - a[by]).slice(0, isLong ? manyRules : fewRules),
+    [summary, by, isLong],
+  )
   const groups = useApi<RulesData>('api/v1/rules', { type: 'alert', exclude_alerts: 'true' }).answer?.data.groups ?? []
   const count = summary.rules.length + summary.rulesLeftOut
   return (
-    <>
-      <table class="incident-rules">
-        <thead>
-          <tr>
-            <th>Rule</th>
-            {columns.map(([name, title]) => (
-              <th key={name} aria-sort={name === by ? 'descending' : undefined}>
-                <Button kind="link" onClick={() => setOrder(name)}>
-                  {title}
-                </Button>
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {shown.map((rule) => {
-            const backtest = backtestOf(rule.name, groups, time)
-            return (
-              <tr key={rule.name}>
-                <th scope="row">
-                  <a href={linkOf(rule.name)}>{rule.name.slice(0, 200) || 'Without a name'}</a>{' '}
-                  {backtest !== null && (
-                    <a class="quiet" href={backtest} aria-label={`Backtest ${rule.name}`}>
-                      Backtest
-                    </a>
-                  )}
-                </th>
-                {columns.map(([name]) => (
-                  <td key={name}>{countText(rule[name])}</td>
-                ))}
-              </tr>
-            )
-          })}
-        </tbody>
-      </table>
-      <p class="quiet">
+    <div>
+      <LongTable
+        label="Incidents by rule"
+        rows={shown}
+        columns={[
+          {
+            name: 'Rule',
+            width: 'minmax(5rem, 1fr)',
+            show: ({ name }) => <a href={linkOf(name)}>{name.slice(0, 200) || 'Without a name'}</a>,
+          },
+          ...columns.map(([name, title], i) => ({
+            name: title,
+            width: i < 2 ? '4.5rem' : '6rem',
+            isNumber: true,
+            isExtra: i >= 2,
+            order: name === by ? ('down' as const) : ('' as const),
+            sort: () => setOrder(name),
+            show: (rule: (typeof shown)[number]) => countText(rule[name]),
+          })),
+          {
+            name: 'Backtest',
+            width: '3.5rem',
+            isNumber: true,
+            show: ({ name }) => {
+              const href = backtestOf(name, groups, time)
+              return href !== null && <LinkButton kind="plain" isSmall icon={FlaskConical} label={`Backtest ${name}`} href={href} />
+            },
+          },
+        ]}
+      />
+      <p class="hint small">
         {count > fewRules && (
           <Button kind="link" aria-expanded={isLong} onClick={() => setLong(!isLong)}>
             {isLong ? 'Show fewer' : count > manyRules ? `Show ${manyRules} of ${countText(count)} rules` : `Show all ${count} rules`}
           </Button>
         )}{' '}
-        {hasPages && 'The last two columns count incidents that paged. '}Night is {nightHours[0]}:00 to {nightHours[1]}:00, {zoneName()}.
+        {hasPages && `“At night” and “${short}” count only incidents that paged.`}
       </p>
-    </>
+    </div>
   )
 }
 

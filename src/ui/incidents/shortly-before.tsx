@@ -13,9 +13,9 @@ export function ShortlyBefore({ incident: { id, labels, startMs }, now }: { inci
   return (
     <>
       {events.length === 0 && state === 'current' && answer.gaps.length === 0 && (
-        <p class="quiet">No restart, no new configuration, no target lost, no other alert in the half hour before.</p>
+        <p class="quiet">No restarts, configuration changes, failed targets or other alerts in the half hour before.</p>
       )}
-      <EventList events={events} shownMax={15} />
+      <EventList events={events} shownMax={8} />
       {answer.notes.length > 0 && <p class="quiet">{answer.notes.join(' ')}</p>}
     </>
   )

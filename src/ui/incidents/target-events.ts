@@ -12,6 +12,8 @@ export type NearbyEvent = Readonly<{
   /** Of the target or alert. */
   labels: LabelSet
   level: 'bad' | 'good' | 'off'
+  /** Selects the icon. */
+  kind?: 'started' | 'reloaded' | 'deployed' | 'down' | 'up' | 'pending' | 'fired' | 'ended'
   link?: string
 }>
 
@@ -65,7 +67,13 @@ export function targetEvents(all: readonly RawSeries[], { startMs, endMs }: Rang
 function eventsOf(target: Target, all: readonly Target[]): NearbyEvent[] {
   const { labels, series } = target
   const name = `${labels['instance'] ?? ''} (${labels['job'] ?? ''})`.trim()
-  const event = (atMs: number, text: string, level: NearbyEvent['level'] = 'off') => ({ atMs, text: `${name} ${text}`, labels, level })
+  const event = (atMs: number, text: string, kind: NonNullable<NearbyEvent['kind']>): NearbyEvent => ({
+    atMs,
+    text: `${name} ${text}`,
+    labels,
+    level: kind === 'down' ? 'bad' : kind === 'up' ? 'good' : 'off',
+    kind,
+  })
   const samplesOf = (metric: string): (readonly Point[])[] =>
     series.filter((one) => one.metric['__name__'] === metric).map(({ values = [] }) => values)
   const timesOf = (metric: string): number[] =>
@@ -84,13 +92,15 @@ function eventsOf(target: Target, all: readonly Target[]): NearbyEvent[] {
       : metric === reloadMetric && starts.some((ms) => atMs > ms - jitterMs && atMs < ms + startupMs)
   return [
     ...Object.entries(timeMetrics).flatMap(([metric, text]) =>
-      timesOf(metric).flatMap((atMs) => (isExplained(metric, atMs) ? [] : [event(atMs, text)])),
+      timesOf(metric).flatMap((atMs) =>
+        isExplained(metric, atMs) ? [] : [event(atMs, text, metric === reloadMetric ? 'reloaded' : 'started')],
+      ),
     ),
-    ...new Map(deployments.map(({ atMs, text }) => [`${atMs} ${text}`, event(atMs, `was deployed: ${text}`)])).values(),
+    ...new Map(deployments.map(({ atMs, text }) => [`${atMs} ${text}`, event(atMs, `was deployed: ${text}`, 'deployed')])).values(),
     ...samplesOf('up').flatMap((values) =>
       values
         .filter(([, value], i) => i > 0 && value !== values[i - 1]![1])
-        .map(([at, value]) => (value === '0' ? event(at * 1000, 'stopped answering', 'bad') : event(at * 1000, 'answered again', 'good'))),
+        .map(([at, value]) => (value === '0' ? event(at * 1000, 'went down', 'down') : event(at * 1000, 'came back up', 'up'))),
     ),
   ]
 }

@@ -1,4 +1,5 @@
 // The timeline of an incident: its record and the events of its machine, in the order of their times, and then events elsewhere.
+import { Check, Copy } from 'lucide'
 import { useState } from 'preact/hooks'
 import { markdownOf, shortenedTimelineNote } from '../../../protocols/http/incident-text.ts'
 import type { Incident } from '../../../protocols/http/incidents.ts'
@@ -9,7 +10,7 @@ import { timeText } from '../text.ts'
 import { EventList, recordedEvents, type ShownEvent } from './event-list.tsx'
 import { exactClock, formatWith, incidentLink, zoneName } from './incident-text.ts'
 import { rangesAround, useNearby } from './nearby-events.ts'
-import './incidents.css'
+import styles from './incident-timeline.module.css'
 
 export function Timeline({ incident, now }: { incident: Incident; now: number }) {
   const { id, labels, startMs, endMs, source } = incident
@@ -26,7 +27,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   const notes = [
     ...limits,
     ...((endMs ?? now) > first.endMs ? [`Restarts, deployments and other alerts ${skipped} are not listed.`] : []),
-    ...(source === 'samples' ? ['This incident is older than the record, so only its labels and times are known.'] : []),
+    ...(source === 'samples' ? ['This incident began before incidents were recorded, so only its labels and times are known.'] : []),
     ...(source === 'rule' && flags !== null && !hasAlertmanager(flags)
       ? ['Notifications and silences are not listed, because this server has no Alertmanager of its own.']
       : []),
@@ -41,17 +42,17 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   return (
     <>
       <CopyButton text={markdown} />
-      <h3>Shortly before</h3>
+      <h3 class={styles.phase}>Shortly before</h3>
       <EventList events={before} dayMs={startMs} />
-      {before.length === 0 && isComplete && <p class="quiet">No restart, deployment or other alert here in the half hour before.</p>}
-      <h3>The incident</h3>
+      {before.length === 0 && isComplete && <p class="hint small">No restart, deployment or other alert here in the half hour before.</p>}
+      <h3 class={styles.phase}>The incident</h3>
       <EventList events={events.slice(before.length, events.length - after.length)} dayMs={startMs} />
-      {after.length > 0 && <h3>Afterwards</h3>}
+      {after.length > 0 && <h3 class={styles.phase}>Afterwards</h3>}
       <EventList events={after} dayMs={startMs} />
-      {elsewhere.length > 0 && <h3>Elsewhere at that time</h3>}
-      <EventList events={elsewhere} dayMs={startMs} shownMax={10} />
+      {elsewhere.length > 0 && <h3 class={styles.phase}>Elsewhere at that time</h3>}
+      <EventList events={elsewhere} dayMs={startMs} shownMax={6} />
       {[...(incident.isTimelineShortened ? [shortenedTimelineNote] : []), ...notes].map((note) => (
-        <p key={note} class="quiet">
+        <p key={note} class="hint small">
           {note}
         </p>
       ))}
@@ -61,11 +62,13 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
 
 function CopyButton({ text }: { text: () => string }) {
   const [result, setResult] = useState('')
-  const copy = async (): Promise<void> => setResult((await copyText(text())) ? 'Copied' : 'The browser does not allow copying')
+  const copy = async (): Promise<void> => setResult((await copyText(text())) ? 'Copied' : 'Not allowed')
   return (
-    <span class="incident-copy">
-      <span role="status">{result}</span>{' '}
-      <Button onClick={() => void copy()} onBlur={() => setResult('')}>
+    <span class={styles.copy}>
+      <span class="hint small" role="status">
+        {result}
+      </span>{' '}
+      <Button icon={result === 'Copied' ? Check : Copy} isSmall onClick={() => void copy()} onBlur={() => setResult('')}>
         Copy as Markdown
       </Button>
     </span>

@@ -1,34 +1,44 @@
 // /alert?alertname=…&label=…: one alert as it is now, its latest incident, and its incidents in the last thirty days. The URL contains its
 // labels. With `__at`, a time in ms, it leads to the incident that was active then: a notification knows that time, but not the id.
-import { useEffect, useState } from 'preact/hooks'
-import type { IncidentList } from '../../../protocols/http/incidents.ts'
+// `__from` and `__to` are the range of the graph.
+import { Bell, History } from 'lucide'
+import { useEffect } from 'preact/hooks'
+import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
-import { selectorOf } from '../alerts/alerts-of-alertmanager.ts'
+import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { useUnit } from '../graphs/use-unit.ts'
 import { valueText } from '../graphs/values.ts'
-import { Annotations } from '../incidents/annotations.tsx'
-import { incidentsApi, areSameLabels, exactClock, hasLabels, incidentLink, inSeconds, type Range } from '../incidents/incident-text.ts'
-import { LaterGraph } from '../incidents/later-graph.tsx'
+import { incidentsApi, areSameLabels, exactClock, hasLabels, incidentLink, inSeconds } from '../incidents/incident-text.ts'
 import { ShortlyBefore } from '../incidents/shortly-before.tsx'
 import { go, goTo, useAddress } from '../navigation/address.ts'
 import { AlertDashboards } from '../parts/alert-dashboards.tsx'
-import { Labels } from '../design/labels.tsx'
-import { Problem } from '../design/notice.tsx'
+import { Notice, Problem } from '../design/notice.tsx'
 import { State } from '../design/state.tsx'
 import { Section } from '../parts/load-boundary.tsx'
 import { useNow } from '../server/clock.ts'
 import { isReliable, useApi, useApiState } from '../server/load.ts'
-import { agoText, type LabelSet } from '../text.ts'
+import { agoText, capitalized, type LabelSet } from '../text.ts'
 import { AlertActions } from './alerts/alert-actions.tsx'
 import { AlertNotifications } from './alerts/alert-notifications.tsx'
 import { Occurrences, occurrenceDays } from './alerts/alert-occurrences.tsx'
 import { useStoredLabels } from './alerts/alert-since.ts'
 import { ScrapeError, Where } from './alerts/alert-where.tsx'
+import { Suppression } from '../alerts/alert-row.tsx'
+import { levelOf } from '../alerts/severity.ts'
+import { useKnown } from '../alerts/use-known.ts'
+import { LinkButton } from '../design/button.tsx'
+import { Empty } from '../design/empty.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import type { Figure } from '../incidents/figures.tsx'
+import { GraphCard } from '../incidents/graph-card.tsx'
+import { Card, DetailsLayout, SummaryCard } from './alerts/alert-details.tsx'
+import { alertValue, receiversOf } from './alerts/alert-rows.ts'
 
 const hourMs = 3_600_000
+const parent = { link: 'alerts', name: 'All alerts' }
 
 export default function AlertPage() {
-  const { __at: at = '', ...labels } = Object.fromEntries(useAddress().parameters)
+  const { __at: at = '', __from: _from, __to: _to, ...labels } = Object.fromEntries(useAddress().parameters)
   const stored = useStoredLabels(labels)
   const isLinked = /^\d+$/.test(at)
   const filter = { 'match[]': selectorOf(stored ?? {}), ...inSeconds({ startMs: Number(at), endMs: Number(at) }) }
@@ -36,11 +46,21 @@ export default function AlertPage() {
   // Other alerts may have the same labels and more
   const id = linked.answer?.data.incidents.toSorted((a, b) => Object.keys(a.labels).length - Object.keys(b.labels).length)[0]?.id
   useEffect(() => void (id !== undefined && goTo(incidentLink(id), true)), [id])
-  if ((labels['alertname'] ?? '') === '') return <p class="empty">Choose an alert on the page Alerts.</p>
+  if ((labels['alertname'] ?? '') === '')
+    return (
+      <>
+        <PageHeader title="Alert" parent={parent} />
+        <Empty icon={Bell}>
+          Choose an alert in <a href="alerts">the list</a>.
+        </Empty>
+      </>
+    )
   if (isLinked && (linked.state === 'loading' || id !== undefined)) return null
   return (
     <>
-      {isLinked && isReliable(linked) && <p class="notice">The incident of this link is no longer kept. This is the alert as it is now.</p>}
+      {isLinked && isReliable(linked) && (
+        <Notice kind="info">The incident of this link is no longer kept. This is the alert as it is now.</Notice>
+      )}
       <Alert labels={labels} stored={stored} />
     </>
   )
@@ -71,57 +91,80 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
     all[0]
   const annotations = alert?.annotations ?? latest?.annotations ?? {}
   const state = alert?.state ?? (latest?.endMs === null ? latest.state : null)
-  const around = latest ?? { startMs: alert === undefined ? now - hourMs : Date.parse(alert.activeAt), endMs: null }
+  const around = latest ?? (alert && { startMs: Date.parse(alert.activeAt), endMs: null })
   const unit = useUnit(rule === undefined ? [] : [rule.query])
-  const [chosen, choose] = useState<Range | null>(null)
-  const timeOf = (ms: number): string => `${exactClock(ms)}, ${agoText(ms)}`
-  return (
+  const { known, hasAlerts, isAcknowledged, reload } = useKnown()
+  const sent = finderOf(known.alerts)(labels)
+  const kind = state === 'firing' ? levelOf(labels) : state !== null ? 'waiting' : rule?.health === 'ok' ? 'good' : 'off'
+  const isStateKnown = state !== null || (isReliable(rules) && list.state !== 'loading')
+  const figures = [
+    ...timesOf(latest),
+    alert !== undefined && (['Value', valueText(alertValue(alert.value), unit), 'now'] as const),
+    sent !== undefined && (['Receiver', receiversOf(sent)] as const),
+  ]
+  const side = (
     <>
-      <div class="bar">
-        <h1 class="name">{name}</h1>
-        {state !== null ? (
-          <State of={state === 'firing' ? 'bad' : 'waiting'}>
-            {state}
-            {latest !== undefined && ` since ${timeOf(latest.firedMs ?? latest.startMs)}`}
-          </State>
-        ) : (
-          isReliable(rules) && list.state !== 'loading' && <State of={rule?.health === 'ok' ? 'good' : 'off'}>not firing now</State>
-        )}
-        {alert !== undefined && <span>value {valueText(Number(alert.value), unit)}</span>}
-        {latest !== undefined && (
-          <a href={incidentLink(latest.id)}>
-            {latest.endMs === null ? 'This incident' : `Its last incident ended at ${timeOf(latest.endMs)}`}
-          </a>
-        )}
-        <AlertActions labels={labels} expr={rule?.query} runbook={annotations['runbook_url']} />
-      </div>
-      {rule?.health === 'err' && <Problem text={`Its rule is failing: ${rule.lastError}`} />}
-      <p>
-        <Labels labels={labels} without={['alertname']} />
-      </p>
-      <Annotations annotations={annotations} />
-      {alert !== undefined && rule !== undefined && /\bup\b/.test(rule.query) && <ScrapeError labels={alert.labels} />}
-      {isReliable(rules) && rule === undefined && <p class="empty">No rule of this server has this name.</p>}
-      {rule !== undefined && stored !== null && (
-        <LaterGraph expr={rule.query} forMs={rule.duration * 1000} labels={stored} {...{ around, unit, chosen, choose, now }} />
+      <Card title="Who was notified">
+        <AlertNotifications
+          {...{ labels, known }}
+          isFiring={alert?.state === 'firing'}
+          isMissing={hasAlerts && sent === undefined}
+          incidentId={latest?.id}
+        />
+      </Card>
+      {latest !== undefined && (
+        <Card title="Shortly before">
+          <ShortlyBefore incident={latest} now={now} />
+        </Card>
       )}
-      {rule !== undefined && (
-        <AlertDashboards expr={rule.query} labels={alert?.labels ?? labels} sinceMs={around.startMs} untilMs={around.endMs} />
-      )}
-      {alert !== undefined && <Where labels={alert.labels} siblings={siblings} />}
-      <div class="columns">
-        <Section title="Who was notified">
-          <AlertNotifications labels={labels} isFiring={alert?.state === 'firing'} incidentId={latest?.id} />
-        </Section>
-        {latest !== undefined && (
-          <Section title="Shortly before">
-            <ShortlyBefore incident={latest} now={now} />
-          </Section>
-        )}
-      </div>
-      <Section title={`The last ${occurrenceDays} days`} of={[list]}>
-        <Occurrences list={list} labels={stored ?? labels} now={now} />
-      </Section>
     </>
   )
+  const occurrences = (
+    <Section title={`The last ${occurrenceDays} days`} of={[list]}>
+      <Occurrences list={list} labels={stored ?? labels} now={now} />
+    </Section>
+  )
+  return (
+    <>
+      <PageHeader
+        title={name}
+        parent={parent}
+        aside={isStateKnown && <State of={kind} isBadge children={capitalized(state ?? 'not firing')} />}
+      >
+        <AlertActions {...{ labels, annotations, sent, isAcknowledged }} changed={reload} />
+      </PageHeader>
+      {rule?.health === 'err' && <Problem text={`Its rule is failing: ${rule.lastError}`} />}
+      {isReliable(rules) && rule === undefined && <Notice kind="info">No rule of this server has this name.</Notice>}
+      <DetailsLayout side={side} below={occurrences}>
+        <SummaryCard state={kind} {...{ labels, annotations, figures }}>
+          {sent !== undefined && <Suppression alert={sent} known={known} />}
+          {alert !== undefined && rule !== undefined && /\bup\b/.test(rule.query) && <ScrapeError labels={alert.labels} />}
+          {alert !== undefined && <Where labels={alert.labels} siblings={siblings} />}
+        </SummaryCard>
+        {rule !== undefined && stored !== null && (
+          <GraphCard page="alert" expr={rule.query} forMs={rule.duration * 1000} labels={stored} {...{ around, unit, now }}>
+            <AlertDashboards
+              expr={rule.query}
+              labels={alert?.labels ?? labels}
+              sinceMs={around?.startMs ?? now - hourMs}
+              untilMs={around?.endMs ?? null}
+            />
+            {latest !== undefined && (
+              <LinkButton icon={History} isSmall href={incidentLink(latest.id)}>
+                {latest.endMs === null ? 'This incident' : 'Last incident'}
+              </LinkButton>
+            )}
+          </GraphCard>
+        )}
+      </DetailsLayout>
+    </>
+  )
+}
+
+function timesOf(incident: ListedIncident | undefined): (Figure | false)[] {
+  if (incident === undefined) return []
+  const { startMs, firedMs, endMs } = incident
+  const figure = (title: string, ms: number): Figure => [title, exactClock(ms), agoText(ms)]
+  if (endMs !== null) return [firedMs !== null && figure('Last fired', firedMs), figure('Ended', endMs)]
+  return [firedMs !== null && figure('Firing since', firedMs), startMs !== firedMs && figure('Active since', startMs)]
 }

@@ -1,19 +1,21 @@
 // /alerts: current alerts, since when they exist, and whether somebody was notified. Sorted by severity; each one links to its page.
+import { BellPlus, CircleCheck, CircleDashed, SearchX } from 'lucide'
 import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import { useMemo } from 'preact/hooks'
 import { useChoices, useParameter } from '../navigation/address.ts'
 import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
-import { deliveries, lostMessages } from '../alerts/alerts-of-alertmanager.ts'
+import { deliveries, lostMessages, notificationTimes } from '../alerts/alerts-of-alertmanager.ts'
 import { useKnown } from '../alerts/use-known.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { isReliable, useApi } from '../server/load.ts'
 import { DeadReceivers } from '../parts/decisions.tsx'
 import { Chips, Choice, Filter } from '../design/choices.tsx'
-import { matches } from '../text.ts'
-import { State } from '../design/state.tsx'
+import { capitalized, countText, matches } from '../text.ts'
 import { AlertLines } from './alerts/alert-lines.tsx'
-import { receiversOf, rowsOf, statesOf } from './alerts/alert-rows.ts'
+import { receiversOf, rowsOf, searchedText, statesOf } from './alerts/alert-rows.ts'
 import { useBegins } from './alerts/alert-since.ts'
+import { Empty } from '../design/empty.tsx'
+import { PageHeader } from '../design/page-header.tsx'
 
 /** The default label for grouping alerts. */
 const byName = 'alertname'
@@ -30,80 +32,87 @@ export default function AlertsPage() {
   const [search, setSearch] = useParameter('search')
   const [by, setBy] = useParameter('by', byName)
   const lost = useMemo(() => lostMessages(history?.data), [history])
+  const notifiedMs = useMemo(() => notificationTimes(history?.data), [history])
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
-  const failing = rules.filter(({ health }) => health === 'err').length
   const beganAt = useBegins()
   const all = useMemo(() => rowsOf(rules, known.alerts, beganAt, isAcknowledged), [answer, known, beganAt])
-  const found = search === '' ? all : all.filter(({ alert }) => matches(search, JSON.stringify([alert.labels, alert.annotations])))
+  const found = search === '' ? all : all.filter((row) => matches(search, searchedText(row)))
   const count = (of: string): number => found.filter((row) => statesOf(row).includes(of)).length
   const shown = found.filter((row) => state.length === 0 || statesOf(row).some((one) => state.includes(one)))
   const names = [...new Set(all.flatMap(({ alert }) => Object.keys(alert.labels)))].sort()
   const groups = Map.groupBy(shown, ({ alert, sent: own }) =>
-    by === byName || by === '' ? '' : by === byReceiver ? receiversOf(own) : (alert.labels[by] ?? `no ${by}`),
+    by === byName || by === '' ? '' : by === byReceiver ? receiversOf(own) : (alert.labels[by] ?? `No ${by}`),
   )
   return (
     <>
-      <div class="bar">
-        <h1>Alerts</h1>
-        <Filter value={search} set={setSearch} what="alerts" />
-        <Chips
-          chips={[
-            { value: 'firing', name: 'Firing', count: count('firing') },
-            { value: 'pending', name: 'Pending', count: count('pending') },
-            ...(['acknowledged', 'silenced', 'inhibited', 'muted'] as const)
-              .map((value) => ({ value, name: value[0]!.toUpperCase() + value.slice(1), count: count(value) }))
-              .filter((chip) => chip.count > 0 || state.includes(chip.value)),
-          ]}
-          chosen={state}
-          choose={chooseState}
-          waits={answer === null}
-        />
-        <label class="push">
-          Group by{' '}
+      <PageHeader title="Alerts">
+        <label>
+          <span class="quiet">Group by</span>{' '}
           <Choice
             value={by}
             choose={setBy}
             options={[
               [byName, 'name'],
               ['', 'nothing'],
-              ...(isShown ? [[byReceiver, 'who is notified'] as const] : []),
+              ...(isShown ? [[byReceiver, 'receiver'] as const] : []),
               ...names.filter((name) => name !== byName),
             ]}
           />
         </label>
+      </PageHeader>
+      <div class="bar">
+        <Filter value={search} set={setSearch} what="alerts" placeholder="Filter by text or label=value" />
+        <Chips
+          chips={[
+            { value: 'firing', name: 'Firing', count: count('firing') },
+            { value: 'pending', name: 'Pending', count: count('pending') },
+            ...(['acknowledged', 'silenced', 'inhibited', 'muted'] as const)
+              .map((value) => ({ value, name: capitalized(value), count: count(value) }))
+              .filter((chip) => chip.count > 0 || state.includes(chip.value)),
+          ]}
+          chosen={state}
+          choose={chooseState}
+          waits={answer === null}
+        />
       </div>
       <DeadReceivers history={history?.data} />
-      {isReliable(loaded) && all.length === 0 && (
-        <p class="empty">
-          {rules.length > 0 ? (
-            <>
-              <State of={rules.every(({ health }) => health === 'ok') ? 'good' : 'off'}>Nothing is firing.</State>{' '}
-              {failing > 0 ? (
-                <a href="rules?health=err">
-                  {failing} of {rules.length} rules are failing.
-                </a>
-              ) : (
-                `${rules.length} alerting rules are evaluated.`
-              )}
-            </>
-          ) : (
-            <>
-              There are no alerting rules. <a href="draft">Draft one</a>, and add it to rule_files in prometheus.yml.
-            </>
-          )}
-        </p>
+      {isReliable(loaded) && all.length === 0 && <NoAlerts rules={rules} />}
+      {all.length > 0 && shown.length === 0 && (
+        <Empty icon={SearchX} title="No alerts match the filter">
+          {all.length === 1 ? 'One alert is' : `${countText(all.length)} alerts are`} active. <a href="alerts">Show all</a>
+        </Empty>
       )}
-      {all.length > 0 && shown.length === 0 && <p class="empty">None of {all.length} alerts fits the filter.</p>}
       {Array.from(groups, ([value, some]) => (
         <section key={value}>
           {value !== '' && (
-            <h2>
+            <h2 class="name">
               {value} <span class="quiet">{some.length}</span>
             </h2>
           )}
-          <AlertLines rows={some} lost={lost} known={known} reload={reload} isGrouped={by !== ''} />
+          <AlertLines rows={some} {...{ lost, notifiedMs, known, reload }} isGrouped={by !== ''} />
         </section>
       ))}
     </>
+  )
+}
+
+function NoAlerts({ rules }: { rules: RulesData['groups'][number]['rules'] }) {
+  const failing = rules.filter(({ health }) => health === 'err').length
+  if (rules.length === 0)
+    return (
+      <Empty icon={BellPlus} title="There are no alerting rules">
+        <a href="draft">Draft one</a>, and add it to rule_files in prometheus.yml.
+      </Empty>
+    )
+  return (
+    <Empty icon={rules.every(({ health }) => health === 'ok') ? CircleCheck : CircleDashed} title="Nothing is firing">
+      {failing > 0 ? (
+        <a href="rules?health=err">
+          {failing} of {rules.length} rules are failing.
+        </a>
+      ) : (
+        `${rules.length} alerting rules are evaluated.`
+      )}
+    </Empty>
   )
 }

@@ -1,33 +1,36 @@
 // /incident?id=…: the permanent page of an incident, as it was recorded. `from` and `to` are the range of its graph.
+import { History } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import type { Incident } from '../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
+import { Suppression } from '../alerts/alert-row.tsx'
 import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { useKnown } from '../alerts/use-known.ts'
-import { useUnit } from '../graphs/use-unit.ts'
-import { valueText } from '../graphs/values.ts'
-import { Annotations } from '../incidents/annotations.tsx'
-import { incidentsApi, lengthOf, listLink, stateOf, type Range } from '../incidents/incident-text.ts'
-import { LaterGraph } from '../incidents/later-graph.tsx'
-import { rangeParameters, timeIn } from '../incidents/ranges.ts'
-import { Timeline } from '../incidents/timeline.tsx'
-import { go, useAddress } from '../navigation/address.ts'
-import { AcknowledgeButton } from '../parts/acknowledge-button.tsx'
-import { AlertDashboards } from '../parts/alert-dashboards.tsx'
-import { quietText } from '../parts/decisions.tsx'
-import { Labels, Long } from '../design/labels.tsx'
+import { LinkButton } from '../design/button.tsx'
+import { Empty } from '../design/empty.tsx'
+import { Labels } from '../design/labels.tsx'
+import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'
 import { WebLink } from '../design/web-link.tsx'
-import { Section } from '../parts/load-boundary.tsx'
+import { useUnit } from '../graphs/use-unit.ts'
+import { valueText } from '../graphs/values.ts'
+import { datedFigure, type Figure } from '../incidents/figures.tsx'
+import { GraphCard } from '../incidents/graph-card.tsx'
+import { incidentsApi, lengthOf, listLink, stateOf } from '../incidents/incident-text.ts'
+import { Timeline } from '../incidents/timeline.tsx'
+import { useAddress } from '../navigation/address.ts'
+import { AlertDashboards } from '../parts/alert-dashboards.tsx'
 import { nowMs, useNow } from '../server/clock.ts'
 import { useApi } from '../server/load.ts'
-import { timeText, webLink, type LabelSet } from '../text.ts'
+import { capitalized, webLink } from '../text.ts'
 import { AlertActions } from './alerts/alert-actions.tsx'
+import { Card, DetailsLayout, SummaryCard } from './alerts/alert-details.tsx'
+import { alertValue } from './alerts/alert-rows.ts'
 import { ScrapeError } from './alerts/alert-where.tsx'
-import '../incidents/incidents.css'
 
 /** The notification of a resolution follows it by up to a `group_interval`. */
 const settledAfterMs = 60 * 60_000
+const parent = { link: 'incidents', name: 'All incidents' }
 
 export default function IncidentPage() {
   const id = useAddress().parameters.get('id') ?? ''
@@ -37,55 +40,67 @@ export default function IncidentPage() {
   useEffect(() => setSettled(nowMs() > (incident?.endMs ?? Infinity) + settledAfterMs), [incident])
   if (incident !== undefined) return <Details key={incident.id} incident={incident} reload={loaded.again} />
   return id !== '' && loaded.state === 'loading' ? null : (
-    <p class="empty">
-      Choose an incident in <a href="incidents">the list</a>.
-    </p>
+    <>
+      <PageHeader title="Incident" parent={parent} />
+      <Empty icon={History}>
+        Choose an incident in <a href="incidents">the list</a>.
+      </Empty>
+    </>
   )
 }
 
 function Details({ incident, reload }: { incident: Incident; reload: () => void }) {
-  const { labels, annotations, state, startMs, endMs } = incident
-  const name = labels['alertname'] ?? 'Without a name'
-  const { parameters } = useAddress()
+  const { labels, addedLabels, annotations, state, source, generatorUrl, startMs, endMs } = incident
   // A change of the state needs a new time too, or the graph would end before it
   const now = Math.max(useNow(15_000), incident.timeline.at(-1)?.atMs ?? 0)
   const rule = useRule(incident)
   const unit = useUnit(rule === null ? [] : [rule.expr])
-  const sentLabels = { ...labels, ...incident.addedLabels }
+  const sentLabels = { ...labels, ...addedLabels }
+  const { known, isAcknowledged, reload: reloadKnown } = useKnown(useApi, state === 'firing')
+  const sent = state === 'firing' ? finderOf(known.alerts)(sentLabels) : undefined
   const { of, word } = stateOf(incident)
-  const [fromMs, toMs] = [timeIn(parameters, 'from'), timeIn(parameters, 'to')]
-  const chosen = fromMs !== null && toMs !== null && fromMs < toMs ? { startMs: fromMs, endMs: toMs } : null
-  const choose = (range: Range | null): void => {
-    const others = [...parameters].filter(([one]) => one !== 'from' && one !== 'to')
-    go('incident', new URLSearchParams([...others, ...Object.entries(range === null ? {} : rangeParameters(range))]), true)
-  }
+  const badge = (
+    <State of={of} isBadge>
+      {capitalized(word)} {endMs === null ? 'for' : state === 'cleared' ? 'in' : 'after'} {lengthOf(incident, now)}
+    </State>
+  )
+  const timeline = (
+    <Card title="Timeline">
+      <Timeline incident={incident} now={now} />
+    </Card>
+  )
+  const others = (
+    <LinkButton icon={History} href={listLink({ search: selectorOf(labels), last: '90d' })}>
+      All incidents of this alert
+    </LinkButton>
+  )
   return (
     <>
-      <div class="bar">
-        <h1 class="name">{name}</h1>
-        <State of={of}>
-          {word} {endMs === null ? 'for' : state === 'cleared' ? 'in' : 'after'} {lengthOf(incident, now)}
-        </State>
-        {state === 'firing' && <Acknowledgement labels={sentLabels} changed={reload} />}
-        <AlertActions labels={sentLabels} expr={rule?.expr} runbook={annotations['runbook_url']} />
-      </div>
-      <p>
-        <Labels labels={labels} without={['alertname']} />
-      </p>
-      <Annotations annotations={annotations} />
-      {endMs === null && /\bup\b/.test(rule?.expr ?? '') && <ScrapeError labels={labels} />}
-      <RecordedFacts incident={incident} unit={unit} />
-      {incident.source === 'samples' && rule !== null && <p class="quiet">The graph shows the rule as it is now.</p>}
-      {rule !== null && <LaterGraph expr={rule.expr} forMs={rule.forMs} around={incident} {...{ labels, unit, chosen, choose, now }} />}
-      {rule !== null && <AlertDashboards expr={rule.expr} labels={labels} sinceMs={startMs} untilMs={endMs} />}
-      <div class="incident-timeline">
-        <Section title="Timeline">
-          <Timeline incident={incident} now={now} />
-        </Section>
-      </div>
-      <p>
-        <a href={listLink({ search: selectorOf(labels), last: '90d' })}>All incidents of this alert</a>
-      </p>
+      <PageHeader title={labels['alertname'] ?? 'Without a name'} parent={parent} aside={badge}>
+        <AlertActions labels={sentLabels} {...{ annotations, sent, isAcknowledged }} changed={() => (reloadKnown(), reload())} />
+      </PageHeader>
+      <DetailsLayout side={timeline} below={others}>
+        <SummaryCard state={of} labels={labels} annotations={annotations} figures={figuresOf(incident, unit)}>
+          {Object.keys(addedLabels).length > 0 && (
+            <p class="hint small">
+              Sent with <Labels labels={addedLabels} />
+            </p>
+          )}
+          {source === 'posted' && (
+            <p class="hint small">
+              Sent by {webLink(generatorUrl) === null ? 'another server' : <WebLink to={generatorUrl}>another server</WebLink>}
+            </p>
+          )}
+          {sent !== undefined && <Suppression alert={sent} known={known} />}
+          {endMs === null && /\bup\b/.test(rule?.expr ?? '') && <ScrapeError labels={labels} />}
+        </SummaryCard>
+        {rule !== null && (
+          <GraphCard page="incident" expr={rule.expr} forMs={rule.forMs} around={incident} {...{ labels, unit, now }}>
+            <AlertDashboards expr={rule.expr} labels={labels} sinceMs={startMs} untilMs={endMs} />
+            {source === 'samples' && <span class="hint small">The graph shows the rule as it is now.</span>}
+          </GraphCard>
+        )}
+      </DetailsLayout>
     </>
   )
 }
@@ -98,53 +113,19 @@ function useRule({ rule, source, labels }: Incident): Readonly<{ expr: string; f
   return rule ?? (only?.type === 'alerting' && other === undefined ? { expr: only.query, forMs: only.duration * 1000 } : null)
 }
 
-function Acknowledgement({ labels, changed }: { labels: LabelSet; changed: () => void }) {
-  const { known, isAcknowledged, reload } = useKnown()
-  const alert = finderOf(known.alerts)(labels)
-  if (alert === undefined) return null
-  const quiet = quietText(alert, known)
-  return (
-    <>
-      {quiet !== '' && (
-        <span class="name">
-          <Long text={quiet} />
-        </span>
-      )}
-      <span class={isAcknowledged(alert) ? undefined : 'incident-acknowledge'}>
-        <AcknowledgeButton alert={alert} isAcknowledged={isAcknowledged(alert)} changed={() => (reload(), changed())} />
-      </span>
-    </>
-  )
-}
-
-function RecordedFacts({ incident, unit }: { incident: Incident; unit: string }) {
-  const { startMs, firedMs, endMs, endReason, value, rule, addedLabels, source, generatorUrl } = incident
-  const sender = webLink(generatorUrl) === null ? 'another server' : <WebLink to={generatorUrl}>another server</WebLink>
-  const facts = {
-    Pending: startMs !== firedMs && timeText(startMs),
-    Fired: firedMs !== null && timeText(firedMs),
-    [stateOf(incident).word === 'resolved' ? 'Resolved' : endReason === 'unknown' ? 'Ended at about' : 'Ended']:
-      endMs !== null && timeText(endMs),
-    Value: value !== null && <span title={value}>{valueText(Number(value.replace('Inf', 'Infinity')), unit)}</span>,
-    Expression: rule !== null && (
-      <code>
-        <Long text={rule.expr} />
-      </code>
-    ),
-    'Sent with': Object.keys(addedLabels).length > 0 && <Labels labels={addedLabels} />,
-    'Sent by': source === 'posted' && sender,
-  }
-  return (
-    <dl class="incident-facts">
-      {Object.entries(facts).map(
-        ([title, fact]) =>
-          fact !== false && (
-            <div key={title}>
-              <dt>{title}</dt>
-              <dd>{fact}</dd>
-            </div>
-          ),
-      )}
-    </dl>
-  )
+function figuresOf(incident: Incident, unit: string): (Figure | false)[] {
+  const { startMs, firedMs, endMs, endReason, value, receivers, acknowledgedBy } = incident
+  const ending = stateOf(incident).word === 'resolved' ? 'Resolved' : endReason === 'unknown' ? 'Ended at about' : 'Ended'
+  return [
+    startMs !== firedMs && datedFigure('Pending', startMs),
+    firedMs !== null && datedFigure('Fired', firedMs),
+    endMs !== null && datedFigure(ending, endMs),
+    value !== null && [
+      'Value',
+      <span title={value}>{valueText(alertValue(value), unit)}</span>,
+      firedMs === null ? 'at the start' : 'when it fired',
+    ],
+    receivers.length > 0 && ['Notified', receivers.join(', ')],
+    acknowledgedBy !== null && acknowledgedBy !== '' && ['Acknowledged', acknowledgedBy],
+  ]
 }

@@ -1,4 +1,5 @@
 // /routes: edits the routes, receivers and templates of a tenant, or those of no tenant.
+import { Save, Trash2 } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import type { SavedRoutesData, SavedRoutesParts } from '../../../protocols/http/saved-routes.ts'
 import { useParameter } from '../navigation/address.ts'
@@ -8,11 +9,16 @@ import { tenantHeader, tenantsWith } from '../server/caller.ts'
 import { draft, keepDraft } from '../browser/drafts.ts'
 import { Button } from '../design/button.tsx'
 import { Choice } from '../design/choices.tsx'
-import { Problem } from '../design/notice.tsx'
+import { Notice, Problem } from '../design/notice.tsx'
 import { Sure } from '../parts/sure.tsx'
 import { timeText } from '../text.ts'
 import { exampleParts, RoutesFields } from './notifications/routes-fields.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
+import { classes } from '../design/classes.ts'
+import { List } from '../design/list.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import { State } from '../design/state.tsx'
+import styles from './notifications/routes.module.css'
 
 /** Unsaved changes, with the version that they began from. */
 type Edited = Readonly<{ parts: SavedRoutesParts; version: string }>
@@ -22,10 +28,12 @@ export default function RoutesPage() {
   const [tenant, setTenant] = useParameter('tenant', tenants?.[0] ?? '')
   return (
     <>
-      <div class="bar">
-        <h1>Routes{tenant !== '' && ` of ${tenant}`}</h1>
+      <PageHeader
+        title={tenant === '' ? 'Routes' : `Routes of ${tenant}`}
+        about={`These routes get ${tenant === '' ? 'all alerts' : `the alerts of ${tenant}`}, in addition to the routes of the configuration file.`}
+      >
         {tenants !== null && tenants.length > 1 && <Choice aria-label="Tenant" value={tenant} choose={setTenant} options={tenants} />}
-      </div>
+      </PageHeader>
       <SwitchedOff feature="Saving routes" />
       <Editor key={tenant} tenant={tenant} />
     </>
@@ -70,43 +78,71 @@ function Editor({ tenant }: { tenant: string }) {
   const restore = async (earlier: string): Promise<void> => edit({ parts: (await load(earlier)).parts ?? parts, version: saved.version })
   const isBusy = outcome.isBusy === true
   return (
-    <div class="form">
-      <p class="hint">
-        These routes get {tenant === '' ? 'all alerts' : `the alerts of ${tenant}`}, in addition to the routes of the configuration file.{' '}
+    <>
+      <Notice kind={saved.destinations.length === 0 ? 'warning' : 'info'}>
         {saved.destinations.length === 0
           ? 'No destination is allowed yet: an administrator adds them with --alertmanager.allowed-destination.'
           : `Receivers may connect to ${saved.destinations.join(', ')}.`}
-      </p>
+      </Notice>
       <Problem text={saved.problems.join('; ')} />
-      <RoutesFields parts={parts} isReadOnly={isBusy} problem={outcome.problem ?? ''} change={(next) => edit({ parts: next, version })} />
-      <p class="bar">
-        <Button kind="primary" disabled={isBusy} onClick={() => run(() => change('POST'), 'Saved.')}>
-          Save
-        </Button>
-        <Button disabled={isBusy || edited === null} onClick={() => run(reset)}>
-          Discard changes
-        </Button>
-        <Button disabled={isBusy || saved.version === ''} onClick={() => setDeleting(true)}>
-          Delete
-        </Button>
-        <span class="hint" role="status">
-          {edited !== null ? 'Changed, and not in use yet.' : outcome.done || (saved.version === '' && 'An example, which is not in use.')}
-        </span>
-      </p>
-      {saved.versions.length > 0 && <h2>Versions</h2>}
-      {saved.versions.map((one, i) => (
-        <p key={i} class="bar">
-          {timeText(one.timeMs)} {one.version === '' && 'deleted'} {one.author !== '' && `by ${one.author}`}
-          {![saved.version, ''].includes(one.version) && (
-            <Button onClick={() => run(() => restore(one.version))}>Load into the editor</Button>
-          )}
-        </p>
-      ))}
+      <div class={styles.page}>
+        <div class={classes('box form', styles.editor)}>
+          <RoutesFields
+            parts={parts}
+            isReadOnly={isBusy}
+            problem={outcome.problem ?? ''}
+            change={(next) => edit({ parts: next, version })}
+          />
+          <div class="bar">
+            <Button kind="primary" icon={Save} disabled={isBusy} onClick={() => run(() => change('POST'), 'Saved.')}>
+              Save
+            </Button>
+            <Button disabled={isBusy || edited === null} onClick={() => run(reset)}>
+              Discard changes
+            </Button>
+            <span class="hint" role="status">
+              {edited !== null
+                ? 'Changed, and not in use yet.'
+                : outcome.done || (saved.version === '' && 'An example, which is not in use.')}
+            </span>
+            <Button kind="danger" icon={Trash2} class="push" disabled={isBusy || saved.version === ''} onClick={() => setDeleting(true)}>
+              Delete
+            </Button>
+          </div>
+        </div>
+        {saved.versions.length > 0 && <Versions saved={saved} restore={(earlier) => run(() => restore(earlier))} />}
+      </div>
       {isDeleting && (
         <Sure action="Delete the routes" act={() => run(() => change('DELETE'), 'Deleted.')} close={() => setDeleting(false)}>
           These receivers will get no more notifications, not even when a firing alert is resolved.
         </Sure>
       )}
-    </div>
+    </>
   )
 }
+
+const Versions = ({ saved, restore }: Readonly<{ saved: SavedRoutesData; restore: (version: string) => void }>) => (
+  <section class={styles.versions}>
+    <h2>Versions</h2>
+    <List>
+      {saved.versions.map(({ timeMs, version, author }, i) => (
+        <li key={i}>
+          <span class="name">
+            <time>{timeText(timeMs)}</time>{' '}
+            <span class="quiet">
+              {version === '' && 'deleted'} {author !== '' && `by ${author}`}
+            </span>
+          </span>
+          {version !== '' &&
+            (version === saved.version ? (
+              <State of="good" isBadge children="Current" />
+            ) : (
+              <Button isSmall onClick={() => restore(version)}>
+                Load into the editor
+              </Button>
+            ))}
+        </li>
+      ))}
+    </List>
+  </section>
+)

@@ -1,4 +1,5 @@
 // /silences of an Alertmanager: silences with their author, reason and duration, and the number of alerts that they currently affect.
+import { BellOff, Plus } from 'lucide'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { go, useAddress, useChoices, useParameter } from '../navigation/address.ts'
 import { messageOf } from '../server/api.ts'
@@ -11,15 +12,20 @@ import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
 import { matchersText } from '../alerts/matchers.ts'
 import { Button } from '../design/button.tsx'
 import { Chips, Filter, stateChips } from '../design/choices.tsx'
-import { matches, agoText, durationText, timeText } from '../text.ts'
-import { Problem } from '../design/notice.tsx'
-import { State } from '../design/state.tsx'
+import { matches } from '../text.ts'
+import { Notice, Problem } from '../design/notice.tsx'
 import { SilenceForm, type Draft } from './silences/silence-form.tsx'
+import { Dialog } from '../design/dialog.tsx'
+import { Empty } from '../design/empty.tsx'
+import { List } from '../design/list.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import { SilenceRow, type Silence } from './silences/silence-row.tsx'
+import styles from './silences/silences.module.css'
 
-export type Silence = Draft & Readonly<{ id: string; status: Readonly<{ state: 'active' | 'pending' | 'expired' }> }>
 type Undo = Readonly<{ text: string; run: () => Promise<unknown> }>
 
 const undoMs = 10_000
+const shownMax = 500
 
 export default function SilencesPage() {
   const { parameters } = useAddress()
@@ -55,25 +61,14 @@ export default function SilencesPage() {
   }
   const expire = (silence: Silence): void =>
     run(() => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${silence.id}`)), {
-      text: 'The silence has ended.',
+      text: 'The silence has expired.',
       run: () => sendChange('POST', alertmanagerPath('api/v2/silences'), { ...draftOf(silence), startsAt: laterOf(silence.startsAt) }),
     })
-  if (parameters.has('new') && may('silence')) {
-    const edited = all.find((silence) => silence.id === id)
-    if (id !== '' && answer === null) return null
-    return (
-      <SilenceForm
-        edited={edited === undefined ? null : { id: edited.status.state === 'expired' ? '' : edited.id, ...draftOf(edited) }}
-        filter={parameters.get('filter') ?? ''}
-        comment={parameters.get('comment') ?? ''}
-        done={(made) => {
-          go('silences')
-          again()
-          if (made !== '')
-            setUndo({ text: 'The silence is set.', run: () => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)) })
-        }}
-      />
-    )
+  const isEditing = parameters.has('new') && may('silence')
+  const closeForm = (made: string): void => {
+    go('silences')
+    again()
+    if (made !== '') setUndo({ text: 'The silence is set.', run: () => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)) })
   }
   // expired silences are only displayed on request
   const wanted = state.length > 0 ? state : id === '' ? ['active', 'pending'] : ['active', 'pending', 'expired']
@@ -86,12 +81,21 @@ export default function SilencesPage() {
   )
   return (
     <>
+      <PageHeader title="Silences">
+        {may('silence') && (
+          <Button kind="primary" icon={Plus} onClick={() => go('silences', new URLSearchParams({ new: '1' }))}>
+            New silence
+          </Button>
+        )}
+      </PageHeader>
+      {isEditing && (id === '' || answer !== null) && (
+        <FormDialog silence={all.find((one) => one.id === id)} parameters={parameters} done={closeForm} />
+      )}
       <div class="bar">
-        <h1>Silences</h1>
         <Filter value={search} set={setSearch} what="silences" />
         <Chips
           chips={stateChips(
-            { active: 'Active', pending: 'Not begun', expired: 'Ended' },
+            { active: 'Active', pending: 'Pending', expired: 'Expired' },
             all.map(({ status }) => status.state),
           )}
           chosen={state}
@@ -99,73 +103,54 @@ export default function SilencesPage() {
           waits={answer === null}
         />
         {id !== '' && <Button onClick={() => setId('')}>Show all</Button>}
-        {may('silence') && (
-          <Button class="main push" onClick={() => go('silences', new URLSearchParams({ new: '1' }))}>
-            New silence
-          </Button>
-        )}
       </div>
       <Problem text={failure} />
       <div role="status">
         {undo !== null && (
-          <p class="notice">
-            {undo.text} <Button onClick={() => run(undo.run, null)}>Undo</Button>
-          </p>
+          <Notice kind="good">
+            {undo.text}{' '}
+            <Button kind="link" onClick={() => run(undo.run, null)}>
+              Undo
+            </Button>
+          </Notice>
         )}
       </div>
       {silences.state === 'current' && shown.length === 0 && (
-        <p class="empty">{id !== '' ? `There is no silence ${id}: it may have been deleted some time after its end.` : 'No silences.'}</p>
+        <Empty icon={BellOff} title="No silences">
+          {id !== ''
+            ? `There is no silence ${id}. Expired silences are deleted after some time.`
+            : all.length > 0
+              ? 'None matches the filter. Expired silences are shown only on request.'
+              : 'A silence stops the notifications of matching alerts for a while, for example during maintenance.'}
+        </Empty>
       )}
-      {shown.length > 0 && (
-        <ul class="alerts">
-          {shown.slice(0, 500).map((silence) => (
-            <OneSilence
-              key={silence.id}
-              silence={silence}
-              muted={silenced.answer === null ? undefined : (muted.get(silence.id) ?? 0)}
-              expire={() => expire(silence)}
-            />
-          ))}
-        </ul>
-      )}
-      {shown.length > 500 && <p class="hint">{shown.length - 500} more: filter to see them.</p>}
+      <div class={styles.container}>
+        {shown.length > 0 && (
+          <List>
+            {shown.slice(0, shownMax).map((silence) => (
+              <SilenceRow
+                key={silence.id}
+                silence={silence}
+                silenced={silenced.answer === null ? undefined : (muted.get(silence.id) ?? 0)}
+                expire={() => expire(silence)}
+              />
+            ))}
+          </List>
+        )}
+      </div>
+      {shown.length > shownMax && <p class="hint">{shown.length - shownMax} more: filter to see them.</p>}
     </>
   )
 }
 
-function OneSilence({ silence, muted, expire }: { silence: Silence; muted: number | undefined; expire: () => void }) {
-  const { id, status, matchers, comment, createdBy, startsAt, endsAt } = silence
-  const now = status.state
+type FormProps = Readonly<{ silence: Silence | undefined; parameters: URLSearchParams; done: (id: string) => void }>
+
+function FormDialog({ silence, parameters, done }: FormProps) {
+  const edited = silence === undefined ? null : { id: silence.status.state === 'expired' ? '' : silence.id, ...draftOf(silence) }
   return (
-    <li class={now === 'active' && muted !== 0 ? 'pending' : 'quieted'}>
-      <State of={now === 'active' ? 'waiting' : 'off'}>{now === 'pending' ? 'not begun' : now === 'expired' ? 'ended' : now}</State>
-      <div>
-        <code class="name">{matchersText(matchers)}</code>
-        <div>
-          <span class="name">{comment}</span> <span class="quiet">by {createdBy}</span>
-        </div>
-      </div>
-      <div class="fate">
-        {now === 'active' && muted !== undefined && (
-          <span>{muted === 0 ? <State of="off">mutes nothing now</State> : `mutes ${muted} now`}</span>
-        )}
-        {may('silence') && (
-          <a href={`silences?${new URLSearchParams({ new: '1', id }).toString()}`}>{now === 'expired' ? 'Set again' : 'Edit'}</a>
-        )}
-        {now !== 'expired' && may('silence') && (
-          <Button kind="link" onClick={expire}>
-            End now
-          </Button>
-        )}
-      </div>
-      <div class="figures" title={`${timeText(Date.parse(startsAt))} – ${timeText(Date.parse(endsAt))}`}>
-        {now === 'expired'
-          ? `ended ${agoText(endsAt)}`
-          : now === 'pending'
-            ? `begins in ${durationText(Date.parse(startsAt) - nowMs())}`
-            : `${durationText(Math.max(0, Date.parse(endsAt) - nowMs()))} left`}
-      </div>
-    </li>
+    <Dialog title={edited?.id ? 'Edit silence' : 'New silence'} close={() => done('')}>
+      <SilenceForm edited={edited} filter={parameters.get('filter') ?? ''} comment={parameters.get('comment') ?? ''} done={done} />
+    </Dialog>
   )
 }
 

@@ -1,4 +1,5 @@
 // The button that acknowledges a firing alert, or withdraws its acknowledgement. Users who may not set silences do not see it.
+import { Undo2, UserCheck } from 'lucide'
 import { useState } from 'preact/hooks'
 import { acknowledgementPath } from '../../../protocols/http/acknowledgements.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
@@ -9,18 +10,19 @@ import { may } from '../server/caller.ts'
 import { sendChange } from '../server/changes.ts'
 import { setsSilences, useFlags } from '../server/flags.ts'
 import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
-import { Button } from '../design/button.tsx'
+import { Button, type ButtonStyle } from '../design/button.tsx'
 import { Problem } from '../design/notice.tsx'
 
-type Props = Readonly<{
-  /** As the Alertmanager has it, with external labels. */
-  alert: Pick<SentAlert, 'fingerprint' | 'labels' | 'startsAt'>
-  isAcknowledged: boolean
-  /** Called after a change, so that the page loads its data again. */
-  changed: () => void
-}>
+type Props = Pick<ButtonStyle, 'kind' | 'isSmall'> &
+  Readonly<{
+    /** As the Alertmanager has it, with external labels. */
+    alert: Pick<SentAlert, 'fingerprint' | 'labels' | 'startsAt'>
+    isAcknowledged: boolean
+    /** Called after a change, so that the page loads its data again. */
+    changed: () => void
+  }>
 
-export function AcknowledgeButton({ alert, isAcknowledged, changed }: Props) {
+export function AcknowledgeButton({ alert, isAcknowledged, kind, isSmall, changed }: Props) {
   const flags = useFlags()
   // The dialog keeps the incident for which it was opened, even if the alert fires again meanwhile
   const [chosen, setChosen] = useState<Props['alert'] | null>(null)
@@ -36,11 +38,11 @@ export function AcknowledgeButton({ alert, isAcknowledged, changed }: Props) {
   return (
     <>
       {isAcknowledged ? (
-        <Button kind="link" title="Ends the acknowledgement, so that repeats resume" onClick={withdraw}>
+        <Button icon={Undo2} isSmall={isSmall} title="Ends the acknowledgement, so that repeats resume" onClick={withdraw}>
           Withdraw
         </Button>
       ) : (
-        <Button kind="link" onClick={() => setChosen(alert)}>
+        <Button kind={kind} icon={UserCheck} isSmall={isSmall} onClick={() => setChosen(alert)}>
           Acknowledge
         </Button>
       )}

@@ -1,5 +1,5 @@
 // The dialog that takes the name and the note of an acknowledgement.
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { acknowledgementLimits, acknowledgementPath, type AcknowledgementRequest } from '../../../protocols/http/acknowledgements.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { remember, remembered } from '../browser/remembered.ts'
@@ -10,16 +10,16 @@ import { alertmanagerPath } from '../server/where-alertmanagers-are.ts'
 import { Button } from '../design/button.tsx'
 import { Labels } from '../design/labels.tsx'
 import { Problem } from '../design/notice.tsx'
+import { DialogActions } from '../design/dialog.tsx'
+import { RowDialog } from '../alerts/row-dialog.tsx'
 
 type Props = Readonly<{ alert: Pick<SentAlert, 'fingerprint' | 'labels' | 'startsAt'>; changed: () => void; close: () => void }>
 
 export function AcknowledgeDialog({ alert, changed, close }: Props) {
-  const dialog = useRef<HTMLDialogElement>(null)
   const [name, setName] = useState(caller === null ? (remembered('author') ?? '') : caller.name || 'anonymous')
   const [note, setNote] = useState('')
   const [problem, setProblem] = useState('')
   const [isSending, setSending] = useState(false)
-  useEffect(() => dialog.current?.showModal(), [])
   const send = async (): Promise<void> => {
     setSending(true)
     try {
@@ -27,22 +27,21 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
       const request: AcknowledgementRequest = { name, note, alertStartsAt: alert.startsAt }
       await sendChange('POST', alertmanagerPath(acknowledgementPath(alert.fingerprint)), request)
       changed()
-      dialog.current?.close()
+      close()
     } catch (thrown) {
       setProblem(messageOf(thrown))
       setSending(false)
     }
   }
   return (
-    <dialog ref={dialog} aria-label="Acknowledge" onClose={close}>
+    <RowDialog title={`Acknowledge ${alert.labels['alertname'] ?? ''}`} close={close}>
       <form
-        class="box form"
+        class="form"
         onSubmit={(event) => {
           event.preventDefault()
           void send()
         }}
       >
-        <h1>Acknowledge {alert.labels['alertname']}</h1>
         <p>
           <Labels labels={alert.labels} without={['alertname']} />
         </p>
@@ -63,13 +62,14 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
           <input value={note} maxLength={acknowledgementLimits.noteLengthMax} onInput={(event) => setNote(event.currentTarget.value)} />
         </label>
         <Problem text={problem} />
-        <div class="bar">
-          <button type="submit" class="main" disabled={isSending}>
+        <DialogActions>
+          <Button onClick={close}>Cancel</Button>
+          {/* If the name is known, a phone need not open its keyboard */}
+          <Button type="submit" kind="primary" autofocus={name !== ''} disabled={isSending}>
             Acknowledge
-          </button>
-          <Button onClick={() => dialog.current?.close()}>Cancel</Button>
-        </div>
+          </Button>
+        </DialogActions>
       </form>
-    </dialog>
+    </RowDialog>
   )
 }

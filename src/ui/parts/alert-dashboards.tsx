@@ -1,10 +1,12 @@
 // Links to dashboards about the subject of an alert, with its labels and the time before it began.
+import { LayoutDashboard } from 'lucide'
 import { useMemo } from 'preact/hooks'
 import type { DashboardList } from '../../../protocols/http/dashboards.ts'
 import { equalMatchers, matchersText } from '../alerts/matchers.ts'
 import { nowMs } from '../server/clock.ts'
 import { useApi } from '../server/load.ts'
 import type { LabelSet } from '../text.ts'
+import { LinkButton } from '../design/button.tsx'
 
 type Tree = Readonly<{ type?: string; name?: string; matchers?: readonly Readonly<{ name: string; type: string; value: string }>[] }>
 
@@ -41,21 +43,21 @@ export function AlertDashboards({ expr, labels, sinceMs, untilMs }: Props) {
   const found = (answer?.data.dashboards ?? []).slice(0, shownMax).map(({ uid, title }) => ({ uid, title }))
   // Every job has metrics, so there is always a dashboard for the job
   const all = labels['job'] === undefined ? found : [...found, { uid: `job:${labels['job']}`, title: `Job ${labels['job']}` }]
-  if (all.length === 0) return null
   const { alertname: _, ...own } = labels
   const about = [
     ...Object.entries(own).map(([name, value]) => [`label-${name}`, value]),
     ['from', String(Math.round(sinceMs - beforeMs))],
     ['to', untilMs === null || untilMs + beforeMs > nowMs() ? 'now' : String(Math.round(untilMs + beforeMs))],
   ]
-  return (
-    <p class="bar">
-      <span class="quiet">Dashboards:</span>{' '}
-      {all.map(({ uid, title }) => (
-        <a key={uid} class="name" href={`dashboard?${new URLSearchParams([['uid', uid], ...about]).toString()}`}>
-          {title}
-        </a>
-      ))}
-    </p>
-  )
+  return all.map(({ uid, title }) => (
+    <LinkButton
+      key={uid}
+      icon={LayoutDashboard}
+      isSmall
+      title="Dashboard"
+      href={`dashboard?${new URLSearchParams([['uid', uid], ...about]).toString()}`}
+    >
+      {title}
+    </LinkButton>
+  ))
 }

@@ -2,8 +2,10 @@
 import { parseAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { deadReceivers, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
-import { clockText, countText, seriesText, sinceText } from '../text.ts'
+import { clockText, countText, durationText, sinceText } from '../text.ts'
 import { State } from '../design/state.tsx'
+import { Notice } from '../design/notice.tsx'
+import { nowMs } from '../server/clock.ts'
 
 export type NamedSilence = Readonly<{ id: string; comment: string; createdBy: string; endsAt: string }>
 
@@ -23,93 +25,18 @@ export function acknowledgementOfAlert({ status, fingerprint }: SentAlert, silen
   return null
 }
 
-const states: Readonly<Record<string, 'good' | 'bad' | 'waiting' | 'off'>> = { sent: 'good', failed: 'bad', waiting: 'waiting' }
-const words: Readonly<Record<string, string>> = {
-  sent: 'notified',
-  failed: 'not reached',
-  silenced: 'silenced',
-  inhibited: 'inhibited',
-  muted: 'muted',
-  deduplicated: 'already notified',
-  waiting: 'waiting',
-  joined: 'new alert',
-}
-export const wordOf = (decision: string): string => words[decision] ?? decision
-
 /** Removes the index if it is 0, because most receivers have only one integration of a kind. */
 export const integrationText = (receiver: string): string => receiver.replace(/\[0\]$/, '')
 
-/** A list of decisions, newest first. @param names whether each line names its alerts. */
-export function DecisionList({ decisions, known, names }: { decisions: readonly DecisionResponse[]; known: Known; names: boolean }) {
-  return (
-    <ol class="story">
-      {decisions.map((one, i) => (
-        <li key={i}>
-          <time dateTime={one.lastAt ?? one.at} title={one.lastAt ?? one.at}>
-            {clockText(one.lastAt ?? one.at)}
-          </time>
-          <State of={states[one.decision] ?? 'off'}>{wordOf(one.decision)}</State>
-          <span>
-            {one.receiver !== undefined && <b class="name">{integrationText(one.receiver)} </b>}
-            <Reason decision={one} known={known} />
-            {one.times !== undefined && one.decision !== 'joined' && (
-              <span class="quiet">
-                {' · '}
-                {one.times} times since {clockText(one.at)}
-              </span>
-            )}
-            {names && <AlertNames decision={one} />}
-          </span>
-        </li>
-      ))}
-    </ol>
-  )
-}
+export const byText = (name: string, note: string): string => `by ${name}${note === '' ? '' : `: ${note}`}`
 
-function Reason({ decision: { decision, why = '' }, known }: { decision: DecisionResponse; known: Known }) {
-  if (decision === 'silenced') {
-    return why.split(', ').map((id) => {
-      const silence = known.silences.find((one) => one.id === id)
-      const text = silence === undefined ? `silence ${id.slice(0, 8)}` : silenceText(silence)
-      return (
-        <a key={id} href={`silences?id=${id}`}>
-          {text}
-        </a>
-      )
-    })
-  }
-  if (decision === 'inhibited') {
-    const cause = known.alerts.find(({ fingerprint }) => fingerprint === why)
-    return <>while another alert fires: {cause === undefined ? why : <b class="name">{seriesText(cause.labels)}</b>}</>
-  }
-  if (decision === 'muted') return <>by the time interval {why}</>
-  if (decision === 'joined') return <>came to this group</>
-  return <>{why}</>
-}
-
-function silenceText({ createdBy, comment }: NamedSilence): string {
-  const note = parseAcknowledgementComment(comment)?.note
-  return note === undefined ? `by ${createdBy}: ${comment}` : `acknowledged ${byText(createdBy, note)}`
-}
-
-const byText = (name: string, note: string): string => `by ${name}${note === '' ? '' : `: ${note}`}`
-
-function AlertNames({ decision: { alerts, alertsLeftOut = 0 } }: { decision: DecisionResponse }) {
-  const count = alerts.length + alertsLeftOut
-  const names = [...new Set(alerts.map(({ labels }) => labels['alertname'] ?? '?'))]
-  return (
-    <span class="quiet" title={alerts.map(({ labels }) => seriesText(labels)).join('\n')}>
-      {' · '}
-      {count === 1 ? seriesText(alerts[0]!.labels) : `${count} × ${names.slice(0, 3).join(', ')}${names.length > 3 ? ' …' : ''}`}
-    </span>
-  )
-}
+export const nextCheckText = (ms: number): string => `Next check ${ms - nowMs() < 1000 ? 'now' : `in ${durationText(ms - nowMs())}`}`
 
 /** Reports a notification that has failed. */
 export function Unreached({ decision: { receiver = '', why = '' } }: { decision: DecisionResponse }) {
   return (
     <State of="bad">
-      {integrationText(receiver)} not reached: {why}
+      Failed to notify {integrationText(receiver)}: {why}
     </State>
   )
 }
@@ -117,10 +44,10 @@ export function Unreached({ decision: { receiver = '', why = '' } }: { decision:
 /** Shows one line for each receiver that cannot be reached, instead of one for each notification. */
 export function DeadReceivers({ history }: { history: HistoryResponse | undefined }) {
   return deadReceivers(history).map(({ receiver, why, since, alerts, isMore }) => (
-    <p key={receiver} class="problem" role="alert">
+    <Notice key={receiver} kind="bad">
       <b>{integrationText(receiver)} cannot be reached</b> since {sinceText(since)}: {why}.{' '}
       {alerts === 1 && !isMore ? 'One alert is' : `${isMore ? 'More than ' : ''}${countText(alerts)} alerts are`} not delivered.
-    </p>
+    </Notice>
   ))
 }
 
@@ -130,15 +57,15 @@ export function quietText(alert: SentAlert, known: Known): string {
   const acknowledgement = acknowledgementOfAlert(alert, known.silences)
   if (acknowledgement !== null) {
     const { name, note, endsAt } = acknowledgement
-    return `acknowledged until ${clockText(endsAt)} ${byText(name, note)}`
+    return `Acknowledged until ${clockText(endsAt)} ${byText(name, note)}`
   }
   if (silencedBy.length > 0) {
     const silence = known.silences.find(({ id }) => id === silencedBy[0])
-    return silence === undefined ? 'silenced' : `silenced until ${clockText(silence.endsAt)} by ${silence.createdBy}: ${silence.comment}`
+    return silence === undefined ? 'Silenced' : `Silenced until ${clockText(silence.endsAt)} by ${silence.createdBy}: ${silence.comment}`
   }
   if (inhibitedBy.length > 0) {
     const cause = known.alerts.find(({ fingerprint }) => fingerprint === inhibitedBy[0])
-    return `inhibited while ${cause?.labels['alertname'] ?? 'another alert'} fires`
+    return `Inhibited while ${cause?.labels['alertname'] ?? 'another alert'} fires`
   }
-  return mutedBy.length > 0 ? `muted by the time interval ${mutedBy.join(', ')}` : ''
+  return mutedBy.length > 0 ? `Muted by the time interval ${mutedBy.join(', ')}` : ''
 }

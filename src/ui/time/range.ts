@@ -40,10 +40,10 @@ export function carryRange({ from, to }: TimeRange): void {
   }
 }
 
-function writeRange({ from, to }: TimeRange, replace: boolean): void {
+function writeRange({ from, to }: TimeRange, replace: boolean, prefix: string): void {
   const { page, parameters } = readAddress()
-  parameters.set('from', from)
-  parameters.set('to', to)
+  parameters.set(`${prefix}from`, from)
+  parameters.set(`${prefix}to`, to)
   go(page, parameters, replace)
 }
 
@@ -51,19 +51,21 @@ function writeRange({ from, to }: TimeRange, replace: boolean): void {
  * The range in the parameters `from` and `to`. Each change is an entry in the browser's history.
  * @param otherwise the page's own default.
  * @param takesCarried false for a page about a certain time, such as an incident, which must open at that time.
+ * @param prefix of both parameters, for a page whose other parameters are labels.
  */
-export function useTimeRange(otherwise: TimeRange, takesCarried = true): [TimeRange, (range: TimeRange) => void] {
+export function useTimeRange(otherwise: TimeRange, takesCarried = true, prefix = ''): [TimeRange, (range: TimeRange) => void] {
   const { parameters } = useAddress()
-  const isInAddress = parameters.has('from') || parameters.has('to')
+  const [from, to] = [parameters.get(`${prefix}from`), parameters.get(`${prefix}to`)]
+  const isInAddress = from !== null || to !== null
   // Only on arrival, because the browser's back button must be able to return to an address without a range
   const carried = !isInAddress && takesCarried && history.state?.hasDefaultRange !== true ? carriedRange() : null
   useEffect(() => {
-    if (carried !== null) writeRange(carried, true)
+    if (carried !== null) writeRange(carried, true, prefix)
   }, [carried === null])
   const set = (range: TimeRange): void => {
     if (!isInAddress) history.replaceState({ hasDefaultRange: true }, '')
     carryRange(range)
-    writeRange(range, false)
+    writeRange(range, false, prefix)
   }
-  return [carried ?? { from: parameters.get('from') ?? otherwise.from, to: parameters.get('to') ?? otherwise.to }, set]
+  return [carried ?? { from: from ?? otherwise.from, to: to ?? otherwise.to }, set]
 }

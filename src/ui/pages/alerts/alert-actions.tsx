@@ -1,35 +1,37 @@
 // The buttons at the top of the pages of an alert and of an incident.
-import { useState } from 'preact/hooks'
-import { useLater } from '../../navigation/later.ts'
-import { Button } from '../../design/button.tsx'
-import { WebLink } from '../../design/web-link.tsx'
+import { BellOff } from 'lucide'
+import { RunbookButton, SilenceButton } from '../../alerts/alert-buttons.tsx'
+import type { SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
+import { LinkButton } from '../../design/button.tsx'
+import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
 import { may } from '../../server/caller.ts'
 import { setsSilences, useFlags } from '../../server/flags.ts'
 import { silenceLink, useAlertmanagers } from '../../server/where-alertmanagers-are.ts'
-import { queryLink, type LabelSet } from '../../text.ts'
+import type { LabelSet } from '../../text.ts'
+import styles from './alert-details.module.css'
 
-export function AlertActions({ labels, expr, runbook }: { labels: LabelSet; expr: string | undefined; runbook: string | undefined }) {
-  const alertmanagers = useAlertmanagers() ?? []
+type Props = Readonly<{
+  labels: LabelSet
+  annotations: LabelSet
+  /** The alert in the embedded Alertmanager, while it fires. */
+  sent: SentAlert | undefined
+  isAcknowledged: (alert: SentAlert) => boolean
+  changed: () => void
+}>
+
+export function AlertActions({ labels, annotations, sent, isAcknowledged, changed }: Props) {
+  const [alertmanager] = useAlertmanagers() ?? []
   const isOwn = setsSilences(useFlags())
-  const [isOpen, setOpen] = useState(false)
-  const SilenceDialog = useLater(isOpen, async () => (await import('../silences/silence-dialog.tsx')).SilenceDialog)
   return (
-    <span class="links push">
-      {isOwn && <Button onClick={() => setOpen(true)}>Silence</Button>}
-      {isOpen && SilenceDialog !== null && <SilenceDialog labels={labels} close={() => setOpen(false)} />}
-      {!isOwn && may('silence') && alertmanagers[0] !== undefined && (
-        <a class="button" href={silenceLink(alertmanagers[0], labels)} rel="noopener noreferrer">
+    <div class={styles.actions}>
+      {sent !== undefined && <AcknowledgeButton alert={sent} isAcknowledged={isAcknowledged(sent)} kind="primary" changed={changed} />}
+      {isOwn && <SilenceButton labels={labels} changed={changed} />}
+      {!isOwn && may('silence') && alertmanager !== undefined && (
+        <LinkButton icon={BellOff} href={silenceLink(alertmanager, labels)} rel="noopener noreferrer">
           Silence
-        </a>
+        </LinkButton>
       )}
-      <WebLink to={runbook} button={{}}>
-        Runbook
-      </WebLink>
-      {expr !== undefined && (
-        <a class="button" href={queryLink(expr)}>
-          Query
-        </a>
-      )}
-    </span>
+      <RunbookButton annotations={annotations} />
+    </div>
   )
 }

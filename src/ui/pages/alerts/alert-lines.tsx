@@ -1,137 +1,140 @@
 // The lines of /alerts. Each is an alert, or all alerts with the same name, and opens on a click.
+import { ChevronDown, ChevronRight } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { DecisionResponse } from '../../../../protocols/http/decision-responses.ts'
-import { smallest } from '../../graphs/extremes.ts'
-import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
-import { quietText, Unreached, type Known } from '../../parts/decisions.tsx'
-import { Button } from '../../design/button.tsx'
-import { Labels, Long } from '../../design/labels.tsx'
-import { State } from '../../design/state.tsx'
-import { WebLink } from '../../design/web-link.tsx'
-import { levelOf } from '../../alerts/severity.ts'
+import { RunbookButton, SilenceButton } from '../../alerts/alert-buttons.tsx'
+import { AlertList, AlertRow, MoreRows, Receivers, summaryOf, Suppression } from '../../alerts/alert-row.tsx'
 import { isOn, shownMax } from '../../browser/settings.ts'
-import { agoText, alertLink, countText, shortened } from '../../text.ts'
+import { Button } from '../../design/button.tsx'
+import { Labels } from '../../design/labels.tsx'
+import { largest, smallest } from '../../graphs/extremes.ts'
 import { useUnit } from '../../graphs/use-unit.ts'
 import { valueText } from '../../graphs/values.ts'
-import { linesOf, receiversOf, spreadOf, type Row } from './alert-rows.ts'
+import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
+import { Unreached, type Known } from '../../parts/decisions.tsx'
+import { setsSilences, useFlags } from '../../server/flags.ts'
+import { alertLink, clockText, countText } from '../../text.ts'
+import { alertValue, lineKeyOf, linesOf, spreadOf, spreadText, type Row } from './alert-rows.ts'
 
-type Shared = Readonly<{ lost: ReadonlyMap<string, DecisionResponse>; known: Known; reload: () => void }>
+type Shared = Readonly<{
+  lost: ReadonlyMap<string, DecisionResponse>
+  /** By the fingerprint of an alert: the time of its last notification. */
+  notifiedMs?: ReadonlyMap<string, number>
+  known: Known
+  reload: () => void
+}>
+
+const keyOf = ({ alert }: Row): string => JSON.stringify(alert.labels)
+const statusOf = ({ alert: { state, labels }, fate }: Row) => ({ state, fate, labels })
+const moreText = (count: number): string => `${countText(count)} more: filter to see them.`
 
 export function AlertLines({ rows, isGrouped, ...shared }: Shared & Readonly<{ rows: readonly Row[]; isGrouped: boolean }>) {
   const lines = useMemo(() => linesOf(rows, isGrouped), [rows, isGrouped])
   const linesMax = shownMax()
   return (
-    <>
-      <ul class="alerts">
-        {lines.slice(0, linesMax).map((line) => {
-          const key = JSON.stringify(line[0]!.alert.labels)
-          return line.length === 1 ? <OneAlert key={key} row={line[0]!} {...shared} /> : <ManyAlerts key={key} rows={line} {...shared} />
-        })}
-      </ul>
-      {lines.length > linesMax && <p class="hint">{countText(lines.length - linesMax)} more: filter to see them.</p>}
-    </>
+    <AlertList>
+      {lines.slice(0, linesMax).map((line) => {
+        const first = line[0]!
+        return line.length === 1 ? (
+          <OneAlert key={keyOf(first)} row={first} {...shared} />
+        ) : (
+          <ManyAlerts key={lineKeyOf(first)} rows={line} {...shared} />
+        )
+      })}
+      {lines.length > linesMax && <MoreRows>{moreText(lines.length - linesMax)}</MoreRows>}
+    </AlertList>
   )
 }
 
-/** The colour depends on the severity; alerts without notifications are grey. */
-const classOf = ({ alert, fate }: Row): string =>
-  fate !== 'active' ? 'quieted' : alert.state === 'pending' ? 'pending' : { bad: 'firing', warning: 'pending', off: 'quieted' }[levelOf(alert.labels)] // prettier-ignore
-
-function StateOf({ row: { alert, fate } }: { row: Row }) {
-  // The column is too narrow for this word, which the line has further right
-  if (fate === 'acknowledged') return <State of="off">{alert.state}</State>
-  if (fate !== 'active') return <State of="off">{fate}</State>
-  return <State of={alert.state === 'pending' ? 'waiting' : levelOf(alert.labels)}>{alert.state}</State>
-}
-
-function ManyAlerts({ rows, lost, known, reload }: Shared & Readonly<{ rows: readonly Row[] }>) {
+function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[] }>) {
   const [isOpen, setOpen] = useState(false)
+  const maySilence = setsSilences(useFlags())
   const linesMax = shownMax()
   const first = rows[0]!
-  const { common, differing } = useMemo(() => spreadOf(rows.map(({ alert }) => alert.labels)), [rows])
-  const unreached = rows.map(({ sent }) => lost.get(sent?.fingerprint ?? '')).find((one) => one !== undefined)
-  const receivers = [...new Set(rows.map(({ sent }) => receiversOf(sent)))]
+  const [{ common }, spread] = useMemo(() => {
+    const all = rows.map(({ alert }) => alert.labels)
+    return [spreadOf(all), spreadText(all)] as const
+  }, [rows])
   return (
     <>
-      <li class={classOf(first)}>
-        <StateOf row={first} />
-        <div>
-          <Button class="link title" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
-            {isOpen ? '▾' : '▸'} {first.alert.labels['alertname']}
-          </Button>{' '}
-          <b>{countText(rows.length)} alerts</b>{' '}
-          <span class="quiet">{differing.map(([name, count]) => `${countText(count)} × ${name}`).join(', ')}</span>
-          <div class="small">
-            <Labels labels={common} without={['alertname']} />
-          </div>
-        </div>
-        <div class="fate small">
-          {first.fate === 'active' ? (
-            <span>→ {receivers.length > 2 ? `${receivers.length} receivers` : receivers.join(', ')}</span>
-          ) : (
-            first.sent !== undefined && <span class="quiet">{quietText(first.sent, known)}</span>
-          )}
-          {first.fate === 'active' && unreached !== undefined && <Unreached decision={unreached} />}
-        </div>
-        <div class="figures">{agoText(smallest(rows.map(({ sinceMs }) => sinceMs)))}</div>
-      </li>
-      {isOpen &&
-        rows
-          .slice(0, linesMax)
-          .map((row) => (
-            <OneAlert
-              key={JSON.stringify(row.alert.labels)}
-              row={row}
-              lost={lost}
-              known={known}
-              reload={reload}
-              without={Object.keys(common)}
-            />
-          ))}
-      {isOpen && rows.length > linesMax && <li class="hint">{countText(rows.length - linesMax)} more: filter to see them.</li>}
+      <AlertRow
+        status={statusOf(first)}
+        title={
+          <Button kind="link" icon={isOpen ? ChevronDown : ChevronRight} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+            {first.alert.labels['alertname']}
+          </Button>
+        }
+        summary={
+          <>
+            <b>{countText(rows.length)} alerts</b> <span class="quiet">{spread}</span>
+          </>
+        }
+        delivery={<Delivery rows={rows} {...shared} />}
+        sinceMs={smallest(rows.map(({ sinceMs }) => sinceMs))}
+        actions={
+          <>
+            {maySilence && first.fate === 'active' && <SilenceButton labels={common} isSmall changed={shared.reload} />}
+            {new Set(rows.map(({ alert }) => alert.annotations['runbook_url'])).size === 1 && (
+              <RunbookButton annotations={first.alert.annotations} isSmall />
+            )}
+          </>
+        }
+      >
+        <Labels labels={common} without={['alertname', 'severity']} />
+      </AlertRow>
+      {isOpen && rows.slice(0, linesMax).map((row) => <OneAlert key={keyOf(row)} row={row} common={Object.keys(common)} {...shared} />)}
+      {isOpen && rows.length > linesMax && <MoreRows>{moreText(rows.length - linesMax)}</MoreRows>}
     </>
   )
 }
 
-type AlertProps = Shared & Readonly<{ row: Row; without?: readonly string[] }>
-
-function OneAlert({ row, lost, known, reload, without = [] }: AlertProps) {
+/** @param common names of the labels that the line of its group shows. */
+function OneAlert({ row, common, ...shared }: Shared & Readonly<{ row: Row; common?: readonly string[] }>) {
   const { alert, expr, sent, fate, sinceMs } = row
-  const { labels, annotations, value } = alert
+  const { labels, annotations } = alert
   const unit = useUnit([expr])
-  const unreached = lost.get(sent?.fingerprint ?? '')
+  const maySilence = setsSilences(useFlags())
   return (
-    <li class={classOf(row)}>
-      <StateOf row={row} />
-      <div>
-        <a class="name title" href={alertLink(labels)}>
-          {labels['alertname']}
-        </a>{' '}
-        <span class="name">
-          <Long text={shortened(annotations['summary'] ?? annotations['description'] ?? '')} />
-        </span>
-        <div class="small">
-          <Labels labels={labels} without={['alertname', ...without]} />
-        </div>
-        {isOn('annotations') && (
-          <div class="small">
-            <Labels labels={annotations} without={['summary', 'runbook_url']} />
-          </div>
-        )}
-      </div>
-      <div class="fate small">
-        {sent !== undefined &&
-          (fate === 'active' ? <span>→ {receiversOf(sent)}</span> : <span class="quiet">{quietText(sent, known)}</span>)}
-        {fate === 'active' && unreached !== undefined && <Unreached decision={unreached} />}
-        {sent !== undefined && alert.state === 'firing' && (
-          <AcknowledgeButton alert={sent} isAcknowledged={fate === 'acknowledged'} changed={reload} />
-        )}
-        <WebLink to={annotations['runbook_url']}>Runbook</WebLink>
-      </div>
-      <div class="figures">
-        {agoText(sinceMs)}
-        <div class="small quiet">value {valueText(Number(value), unit)}</div>
-      </div>
-    </li>
+    <AlertRow
+      status={statusOf(row)}
+      title={<a href={alertLink(labels)}>{labels['alertname']}</a>}
+      summary={summaryOf(annotations)}
+      delivery={<Delivery rows={[row]} {...shared} />}
+      sinceMs={sinceMs}
+      value={valueText(alertValue(alert.value), unit)}
+      isNested={common !== undefined}
+      actions={
+        <>
+          {sent !== undefined && alert.state === 'firing' && (
+            <AcknowledgeButton alert={sent} isAcknowledged={fate === 'acknowledged'} isSmall changed={shared.reload} />
+          )}
+          {maySilence && <SilenceButton labels={labels} isSmall changed={shared.reload} />}
+          <RunbookButton annotations={annotations} isSmall />
+        </>
+      }
+    >
+      <Labels labels={labels} without={['alertname', 'severity', ...(common ?? [])]} />{' '}
+      {isOn('annotations') && <Labels labels={annotations} without={['summary', 'runbook_url']} />}
+    </AlertRow>
+  )
+}
+
+/** The receivers of alerts that have the same fate, or why they are not notified. */
+function Delivery({ rows, lost, notifiedMs, known }: Shared & Readonly<{ rows: readonly Row[] }>) {
+  const sent = rows.flatMap((row) => row.sent ?? [])
+  if (sent.length === 0) return null
+  if (rows[0]!.fate !== 'active') return <Suppression alert={sent[0]!} known={known} />
+  const names = [...new Set(sent.flatMap(({ receivers }) => receivers.map(({ name }) => name)))]
+  const failure = sent.map(({ fingerprint }) => lost.get(fingerprint)).find((one) => one !== undefined)
+  // An older notification was about an earlier incident
+  const times = sent.flatMap(({ fingerprint, startsAt }) => [notifiedMs?.get(fingerprint) ?? 0].filter((ms) => ms >= Date.parse(startsAt)))
+  return (
+    <>
+      <Receivers
+        names={names.length > 3 ? `${names.length} receivers` : names.join(', ')}
+        note={times.length > 0 ? `notified ${clockText(largest(times))}` : undefined}
+      />
+      {failure !== undefined && <Unreached decision={failure} />}
+    </>
   )
 }

@@ -16,9 +16,9 @@ export function Occurrences({ list, labels, now }: { list: LoadedApi<IncidentLis
   if (count === 0) return isReliable(list) ? <p class="quiet">It did not fire.</p> : null
   return (
     <>
-      <p>
+      <p class="quiet">
         It fired {count === 1 ? 'once' : `${countText(count)} times`}.{' '}
-        {count > shownMax && <a href={listLink({ search: selectorOf(labels), last: `${occurrenceDays}d` })}>All of them</a>}
+        {count > shownMax && <a href={listLink({ search: selectorOf(labels), last: `${occurrenceDays}d` })}>Show all</a>}
       </p>
       <IncidentRows incidents={fired.slice(0, shownMax)} now={now} without={Object.keys(labels)} />
     </>

@@ -2,7 +2,7 @@
 import type { AlertData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { fateOf, finderOf, type Fate, type SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
 import { rankOf } from '../../alerts/severity.ts'
-import { commonLabels, valueCounts, type LabelSet } from '../../text.ts'
+import { commonLabels, countText, valueCounts, type LabelSet } from '../../text.ts'
 
 /** `fate` is `acknowledged`, `silenced`, `inhibited` or `muted` if notifications are suppressed. */
 export type Row = Readonly<{
@@ -33,18 +33,27 @@ export function rowsOf(
     .sort((a, b) => a.place - b.place || b.sinceMs - a.sinceMs)
 }
 
+/** The API writes infinity as `+Inf`. */
+export const alertValue = (text: string): number => Number(text.replace('Inf', 'Infinity'))
+
+/** What the filter searches. Labels are also written as `name=value` and `name="value"`, as users type them. */
+export const searchedText = ({ alert: { labels, annotations } }: Row): string =>
+  [JSON.stringify([labels, annotations]), ...Object.entries(labels).map(([name, value]) => `${name}=${value} ${name}="${value}"`)].join(' ')
+
 export const statesOf = ({ alert, fate }: Row): readonly string[] => [alert.state, fate]
 
 export const receiversOf = (sent: SentAlert | undefined): string =>
-  sent === undefined ? 'nobody yet' : [...new Set(sent.receivers.map(({ name }) => name))].join(', ')
+  sent === undefined ? 'No receiver yet' : [...new Set(sent.receivers.map(({ name }) => name))].join(', ')
 
 /** More alerts with the same name are displayed as one line. */
 const apartMax = 3
 
+export const lineKeyOf = ({ alert, fate }: Row): string => `${alert.state} ${fate} ${alert.labels['severity']} ${alert.labels['alertname']}`
+
 /** Groups rows to lines, which keep the order of their first rows. */
 export function linesOf(rows: readonly Row[], isGrouped: boolean): readonly (readonly Row[])[] {
   if (!isGrouped) return rows.map((row) => [row])
-  const groups = Map.groupBy(rows, ({ alert, fate }) => `${alert.state} ${fate} ${alert.labels['severity']} ${alert.labels['alertname']}`)
+  const groups = Map.groupBy(rows, lineKeyOf)
   return [...groups.values()].flatMap((some) => (some.length > apartMax ? [some] : some.map((row) => [row])))
 }
 
@@ -53,6 +62,15 @@ export function spreadOf(all: readonly LabelSet[]): Readonly<{ common: LabelSet;
   const common = commonLabels(all)
   const differing = valueCounts(all).filter(([name]) => !(name in common))
   return { common, differing: differing.toSorted((a, b) => a[1] - b[1]) }
+}
+
+/** The first values of the label that divides alerts into the fewest parts: `zone: north, south`. */
+export function spreadText(all: readonly LabelSet[]): string {
+  const [name] = spreadOf(all).differing[0] ?? []
+  if (name === undefined) return ''
+  const values = [...new Set(all.flatMap((labels) => labels[name] ?? []))].sort()
+  const shown = values.slice(0, apartMax).map((value) => (value.length > 40 ? `${value.slice(0, 40)}…` : value))
+  return `${name}: ${shown.join(', ')}${values.length > apartMax ? ` and ${countText(values.length - apartMax)} more` : ''}`
 }
 
 /** The number of alerts with the same name and the same value of a label, including this one. */

@@ -3,6 +3,8 @@ import type { AlertData, TargetsOverview } from '../../../../protocols/http/prom
 import { useApi } from '../../server/load.ts'
 import { alikeOf } from './alert-rows.ts'
 import { countText, type LabelSet } from '../../text.ts'
+import { Labels } from '../../design/labels.tsx'
+import { Notice } from '../../design/notice.tsx'
 
 export function Where({ labels, siblings }: { labels: LabelSet; siblings: readonly AlertData[] }) {
   if (siblings.length < 2) return null
@@ -14,26 +16,18 @@ export function Where({ labels, siblings }: { labels: LabelSet; siblings: readon
     ({ count }) => count,
   )
   return (
-    <section>
-      <h2>Where</h2>
-      <p>
-        <a href={`alerts?${new URLSearchParams({ search: labels['alertname'] ?? '', by: '' }).toString()}`}>
-          {countText(siblings.length)} alerts of this name
-        </a>{' '}
-        are active.{' '}
-        {Array.from(groups, ([count, some]) => (
-          <span key={count}>
-            {count === siblings.length ? 'All of them have' : count === 1 ? 'Only this one has' : `${countText(count)} have`}{' '}
-            {some.map(({ name, value }, i) => (
-              <span key={name} class="label">
-                {name}=<b>{value.slice(0, 80)}</b>
-                {i < some.length - 1 ? ', ' : '. '}
-              </span>
-            ))}
-          </span>
-        ))}
-      </p>
-    </section>
+    <p class="hint small">
+      <a href={`alerts?${new URLSearchParams({ search: labels['alertname'] ?? '', by: '' }).toString()}`}>
+        {countText(siblings.length)} alerts of this name
+      </a>{' '}
+      are active.{' '}
+      {Array.from(groups, ([count, some]) => (
+        <span key={count}>
+          {count === siblings.length ? 'All have' : count === 1 ? 'Only this one has' : `${countText(count)} have`}{' '}
+          <Labels labels={Object.fromEntries(some.map(({ name, value }) => [name, value]))} />{' '}
+        </span>
+      ))}
+    </p>
   )
 }
 
@@ -46,9 +40,9 @@ export function ScrapeError({ labels }: { labels: LabelSet }) {
     .find((one) => Object.entries(one.labels).every(([name, value]) => labels[name] === undefined || labels[name] === value))
   if (target === undefined) return null
   return (
-    <p class="problem">
+    <Notice>
       The scrape of <a href={`targets?${new URLSearchParams({ search: target.scrapeUrl }).toString()}`}>{target.scrapeUrl}</a> fails:{' '}
       {target.lastError.replace(/^Get "[^"]*": /, '')}
-    </p>
+    </Notice>
   )
 }

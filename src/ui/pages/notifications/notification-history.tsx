@@ -1,17 +1,19 @@
 // The newest notifications of an Alertmanager, including failed and suppressed ones, each with its reason.
-import type { ComponentChildren } from 'preact'
+import { Send } from 'lucide'
 import { useChoices, useParameter } from '../../navigation/address.ts'
 import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
-import { DecisionList, wordOf, type Known } from '../../parts/decisions.tsx'
+import { DecisionList, wordOf } from '../../alerts/decision-list.tsx'
+import type { Known } from '../../parts/decisions.tsx'
+import { Empty } from '../../design/empty.tsx'
 import { Chips, Filter } from '../../design/choices.tsx'
 
 const kinds = ['sent', 'failed', 'silenced', 'inhibited', 'muted', 'deduplicated'] as const
 /** The default selection: notifications that were sent, or should have been. */
 const ordinary = ['sent', 'failed']
 
-export function History({ known, children }: { known: Known; children: ComponentChildren }) {
+export function History({ known }: { known: Known }) {
   const [search, setSearch] = useParameter('search')
   const [chosen, choose] = useChoices('decision', ordinary)
   const { answer } = useApi<HistoryResponse>(
@@ -23,15 +25,13 @@ export function History({ known, children }: { known: Known; children: Component
   return (
     <>
       <div class="bar">
-        <h1>Notifications</h1>
-        {children}
         <Filter value={search} set={setSearch} what="by receiver, reason or labels" />
         <Chips chips={kinds.map((value) => ({ value, name: wordOf(value), count: null }))} chosen={chosen} choose={choose} />
       </div>
       {answer !== null && decisions.length === 0 && (
-        <p class="empty">
-          {search === '' ? 'No notifications were sent since this Alertmanager started.' : 'Nothing has all these words.'}
-        </p>
+        <Empty icon={Send} title="No notifications">
+          {search === '' ? 'The history has no entries of the selected kinds.' : 'No entry matches the filter.'}
+        </Empty>
       )}
       <DecisionList decisions={decisions} known={known} names />
       {answer !== null && answer.data.decisionsLeftOut > 0 && (

@@ -1,10 +1,15 @@
 // Shows the receivers of an alert with given labels, and the matching routes.
-import type { ComponentChildren } from 'preact'
+import { ChevronRight, Send } from 'lucide'
+import { readMatchers } from '../../alerts/matchers.ts'
+import { Filter } from '../../design/choices.tsx'
+import { Icon } from '../../design/icon.tsx'
+import { List } from '../../design/list.tsx'
+import { Figures } from '../../incidents/figures.tsx'
 import { useParameter } from '../../navigation/address.ts'
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
-import { readMatchers } from '../../alerts/matchers.ts'
 import { durationText } from '../../text.ts'
+import styles from './notifications.module.css'
 
 type Found = readonly Readonly<{
   receiver: string
@@ -17,7 +22,9 @@ type Found = readonly Readonly<{
   activeTimeIntervals: readonly string[]
 }>[]
 
-export function WhereTo({ children }: { children: ComponentChildren }) {
+const example = 'alertname="DiskFull", severity="page"'
+
+export function RoutingTest() {
   const [text, setText] = useParameter('labels')
   const read = readMatchers(text)
   const isGood = read !== null && read.every(({ isEqual, isRegex }) => isEqual && !isRegex)
@@ -26,44 +33,37 @@ export function WhereTo({ children }: { children: ComponentChildren }) {
   return (
     <>
       <div class="bar">
-        <h1>Notifications</h1>
-        {children}
-        <input
-          type="search"
-          class="filter wider"
-          value={text}
-          aria-invalid={!isGood}
-          placeholder='alertname="DiskFull", severity="page"'
-          aria-label="Labels of an alert"
-          onInput={(event) => setText(event.currentTarget.value)}
-        />
+        <Filter value={text} set={setText} what="routes by the labels of an alert" placeholder={example} isWide />
+        <span class="hint" role="status">
+          {isGood ? 'Type the labels of an alert to see its routes.' : `Write labels as ${example}.`}
+        </span>
       </div>
-      {!isGood && <p class="hint">Write labels as alertname="DiskFull", severity="page".</p>}
       {answer !== null && isGood && (
-        <ul class="alerts">
-          {answer.data.map((route) => (
-            <li key={route.way.join()} class="quieted">
-              <b class="name">{route.receiver}</b>
-              <div>
-                {route.way.map((matchers, i) => (
-                  <span key={i}>
-                    {i > 0 && ' → '}
-                    <code class="name">{i === 0 ? 'every alert' : matchers}</code>
-                  </span>
-                ))}
+        <List>
+          {answer.data.map((route, at) => (
+            <li key={at} class={styles.route}>
+              <div class={styles.path}>
+                {route.way.map((matchers, i) => [
+                  i === 0 ? <span class="quiet">Every alert</span> : <code>{matchers}</code>,
+                  <Icon of={ChevronRight} class="quiet" />,
+                ])}
+                <b>
+                  <Icon of={Send} /> {route.receiver}
+                </b>
               </div>
-              <div class="small quiet">
-                {route.groupBy.length === 0 ? 'all in one message' : `one message for each ${route.groupBy.join(', ')}`}
-                {route.muteTimeIntervals.length > 0 && `; not in ${route.muteTimeIntervals.join(', ')}`}
-                {route.activeTimeIntervals.length > 0 && `; only in ${route.activeTimeIntervals.join(', ')}`}
-              </div>
-              <div class="figures small">
-                after {durationText(route.groupWaitMs)}
-                <div class="quiet">again after {durationText(route.repeatIntervalMs)}</div>
-              </div>
+              <Figures
+                of={[
+                  ['Group by', route.groupBy.join(', ') || 'nothing'],
+                  ['Group wait', durationText(route.groupWaitMs)],
+                  ['Group interval', durationText(route.groupIntervalMs)],
+                  ['Repeat interval', durationText(route.repeatIntervalMs)],
+                  route.muteTimeIntervals.length > 0 && ['Muted during', route.muteTimeIntervals.join(', ')],
+                  route.activeTimeIntervals.length > 0 && ['Active only during', route.activeTimeIntervals.join(', ')],
+                ]}
+              />
             </li>
           ))}
-        </ul>
+        </List>
       )}
     </>
   )

@@ -2,6 +2,7 @@
 import { useEffect, useRef } from 'preact/hooks'
 import type { SavedRoutesParts } from '../../../../protocols/http/saved-routes.ts'
 import { Problem } from '../../design/notice.tsx'
+import styles from './routes.module.css'
 
 export function exampleParts(destinations: readonly string[]): SavedRoutesParts {
   const origin = destinations.find((one) => /^https?:[^*]*$/.test(one))?.replace(/\/$/, '') ?? 'https://hooks.example.org'
@@ -37,7 +38,7 @@ export function RoutesFields({ parts, isReadOnly, problem, change }: Props) {
         <textarea
           {...common}
           ref={area}
-          class="json"
+          class={styles.configuration}
           value={parts.alertmanager_config}
           onInput={({ currentTarget }) => change({ ...parts, alertmanager_config: currentTarget.value })}
         />

@@ -11,13 +11,16 @@ import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { matchersText, matcherText, readMatchers, type Matcher } from '../../alerts/matchers.ts'
 import { Button } from '../../design/button.tsx'
 import { Labels } from '../../design/labels.tsx'
-import { Problem } from '../../design/notice.tsx'
+import { Notice, Problem } from '../../design/notice.tsx'
 import { remember, remembered } from '../../browser/remembered.ts'
 import { rankOf } from '../../alerts/severity.ts'
 import { clockText, durationText, readDuration, timeText, type LabelSet } from '../../text.ts'
 import { silenceTimes, timeFieldsOf, type TimeFields } from './silence-times.ts'
 import { useApiState } from '../../server/load.ts'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
+import { Segments } from '../../design/choices.tsx'
+import { DialogActions } from '../../design/dialog.tsx'
+import styles from './silence-form.module.css'
 
 export type Draft = Readonly<{
   matchers: readonly Matcher[]
@@ -79,25 +82,24 @@ export function SilenceForm({
     }
   }
   const missing = [
-    (matchers === null || matchers.length === 0) && 'which alerts',
+    (matchers === null || matchers.length === 0) && 'matchers',
     times === 'start' && `a start in the future, such as ${timeText(nowMs() + 86_400_000).slice(0, 16)}`,
-    times === 'duration' && 'for how long, such as 2h',
+    times === 'duration' && 'a duration such as 2h',
     author === '' && 'your name',
-    why === '' && 'why',
+    why === '' && 'a comment',
   ].filter((what) => what !== false)
   const isReady = missing.length === 0
   const critical = found?.filter(({ labels }) => rankOf(labels) === 0).length ?? 0
   return (
     <form
-      class="box form"
+      class="form"
       onSubmit={(event) => {
         event.preventDefault()
         if (isReady && !isSending) void send()
       }}
     >
-      <h1>{edited === null || edited.id === '' ? 'New silence' : 'Change a silence'}</h1>
       <label>
-        Alerts with these labels
+        Matchers
         <textarea
           rows={3}
           spellcheck={false}
@@ -107,35 +109,41 @@ export function SilenceForm({
           onInput={(event) => change({ text: event.currentTarget.value })}
         />
       </label>
-      {matchers === null && <p class="hint">Write labels as alertname="DiskFull", with =, !=, =~ or !~, and commas between them.</p>}
+      {matchers === null && <p class="hint">Write matchers as alertname="DiskFull", with =, !=, =~ or !~, and commas between them.</p>}
       <TimeInputs start={start} span={span} times={times} change={(some) => change({ timeChanges: { ...timeChanges, ...some } })} />
-      <label>
-        Your name
-        <input
-          value={author}
-          readOnly={caller !== null}
-          autocomplete="username"
-          onInput={(event) => change({ author: event.currentTarget.value })}
-        />
-      </label>
-      <label>
-        Why
-        <input value={why} placeholder="Ticket, or what is being done" onInput={(event) => change({ why: event.currentTarget.value })} />
-      </label>
-      <Problem text={problem} />
-      {critical > 0 && (
-        <p class="problem">
-          This silence stops the notifications of {critical === 1 ? 'a critical alert' : `${critical} critical alerts`}.
-        </p>
-      )}
-      <div class="bar">
-        <button type="submit" class="main" disabled={!isReady || isSending}>
-          {spanMs === null ? 'Silence' : `Silence for ${durationText(spanMs)}`}
-        </button>
-        <Button onClick={() => leave('')}>Cancel</Button>
-        {!isReady && <span class="hint">Still missing: {missing.join(', ')}.</span>}
+      <div class={styles.fields}>
+        <label>
+          Your name
+          <input
+            value={author}
+            readOnly={caller !== null}
+            autofocus={given !== '' && author === ''}
+            autocomplete="username"
+            onInput={(event) => change({ author: event.currentTarget.value })}
+          />
+        </label>
+        <label class={styles.wide}>
+          Comment
+          <input
+            value={why}
+            autofocus={given !== '' && author !== ''}
+            placeholder="Ticket, or what is being done"
+            onInput={(event) => change({ why: event.currentTarget.value })}
+          />
+        </label>
       </div>
       <Matches {...matches} />
+      {critical > 0 && (
+        <Notice>This silence stops the notifications of {critical === 1 ? 'a critical alert' : `${critical} critical alerts`}.</Notice>
+      )}
+      <Problem text={problem} />
+      <DialogActions>
+        {!isReady && <span class={styles.missing}>Still missing: {missing.join(', ')}.</span>}
+        <Button onClick={() => leave('')}>Cancel</Button>
+        <Button type="submit" kind="primary" disabled={!isReady || isSending}>
+          {spanMs === null ? 'Silence' : `Silence for ${durationText(spanMs)}`}
+        </Button>
+      </DialogActions>
     </form>
   )
 }
@@ -149,35 +157,30 @@ type TimeProps = Readonly<{
 
 function TimeInputs({ start, span, times, change }: TimeProps) {
   return (
-    <div class="bar">
-      <label>
-        Start
-        <input
-          class="time"
-          value={start}
-          placeholder="now"
-          aria-invalid={times === 'start'}
-          onInput={(event) => change({ start: event.currentTarget.value })}
-        />
-      </label>
-      <label>
-        For
-        <input
-          class="short"
+    <>
+      <div class={styles.fields}>
+        <label class={styles.wide}>
+          Start
+          <input
+            value={start}
+            placeholder="now"
+            aria-invalid={times === 'start'}
+            onInput={(event) => change({ start: event.currentTarget.value })}
+          />
+        </label>
+        <label>
+          Duration
+          <input value={span} aria-invalid={times === 'duration'} onInput={(event) => change({ duration: event.currentTarget.value })} />
+        </label>
+        <Segments
+          label="Usual lengths"
           value={span}
-          aria-invalid={times === 'duration'}
-          onInput={(event) => change({ duration: event.currentTarget.value })}
+          choose={(duration) => change({ duration })}
+          options={['1h', '2h', '4h', '1d', '1w'].map((one) => [one, one] as const)}
         />
-      </label>
-      <span class="chips">
-        {['1h', '4h', '1d', '1w'].map((one) => (
-          <Button key={one} aria-pressed={span === one} onClick={() => change({ duration: one })}>
-            {one}
-          </Button>
-        ))}
-      </span>
-      {typeof times !== 'string' && <span class="hint">until {timeText(Date.parse(times.endsAt)).slice(0, 16)}</span>}
-    </div>
+      </div>
+      {typeof times !== 'string' && <p class="hint small">Ends at {timeText(Date.parse(times.endsAt)).slice(0, 16)}</p>}
+    </>
   )
 }
 
@@ -196,9 +199,11 @@ function useMatches(text: string) {
   return { found: alerts.answer?.data ?? null, notifications, sources: [alerts, decided] }
 }
 
+const listedMax = 5
+
 function Matches({ found, notifications, sources }: ReturnType<typeof useMatches>) {
   return (
-    <>
+    <div class={styles.matches}>
       <LoadBoundary of={sources} />
       <p role="status">
         {found !== null &&
@@ -208,19 +213,19 @@ function Matches({ found, notifications, sources }: ReturnType<typeof useMatches
               ? 'It matches one alert now:'
               : `It matches ${found.length} alerts now:`)}
       </p>
-      {found?.slice(0, 10).map((alert) => (
+      {found?.slice(0, listedMax).map((alert) => (
         <p key={alert.fingerprint}>
           <b class="name">{alert.labels['alertname']}</b> <Labels labels={alert.labels} without={['alertname']} />
         </p>
       ))}
-      {found !== null && found.length > 10 && <p class="hint">and {found.length - 10} more</p>}
+      {found !== null && found.length > listedMax && <p class="hint">and {found.length - listedMax} more</p>}
       {notifications.length > 0 && (
         <p class="hint">
-          In the last week {notifications.length === 1 ? 'one message' : `${notifications.length} messages`} notified somebody of such
-          alerts, the last at {clockText(notifications[0]!.at)}.
+          {notifications.length === 1 ? 'One notification was' : `${notifications.length} notifications were`} sent for such alerts in the
+          last week, the last at {clockText(notifications[0]!.at)}.
         </p>
       )}
-    </>
+    </div>
   )
 }
 

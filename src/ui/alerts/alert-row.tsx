@@ -1,0 +1,99 @@
+// The layout of lists of alerts: state, subject, receivers, age and actions in columns, or below each other in a narrow container.
+import { BellOff, Send, UserCheck } from 'lucide'
+import type { ComponentChildren } from 'preact'
+import { classes } from '../design/classes.ts'
+import { Icon } from '../design/icon.tsx'
+import { Long } from '../design/labels.tsx'
+import { List } from '../design/list.tsx'
+import { State, type StateKind } from '../design/state.tsx'
+import { acknowledgementOfAlert, quietText, type Known } from '../parts/decisions.tsx'
+import { agoText, capitalized, shortened, timeText, type LabelSet } from '../text.ts'
+import styles from './alert-row.module.css'
+import type { Fate, SentAlert } from './alerts-of-alertmanager.ts'
+import { levelOf } from './severity.ts'
+
+/** @param isFlush without a frame, for a list within a card. */
+export const AlertList = ({ isFlush = false, children }: Readonly<{ isFlush?: boolean; children: ComponentChildren }>) => (
+  <div class={styles.container}>
+    <List class={classes(styles.list, isFlush && styles.flush)}>{children}</List>
+  </div>
+)
+
+type Status = Readonly<{ state: string; fate: Fate | 'acknowledged'; labels: LabelSet }>
+
+/** The colour depends on the severity; alerts without notifications are grey. */
+const kindOf = ({ state, fate, labels }: Status): StateKind =>
+  fate !== 'active' ? 'off' : state === 'pending' ? 'waiting' : levelOf(labels)
+
+function AlertState(status: Status) {
+  const { state, fate } = status
+  const icon = fate === 'active' ? undefined : fate === 'acknowledged' ? UserCheck : BellOff
+  return (
+    <State of={kindOf(status)} icon={icon} isBadge>
+      {/* An acknowledged alert still needs work, and its row names who does it */}
+      {capitalized(fate === 'active' || fate === 'acknowledged' ? state : fate)}
+    </State>
+  )
+}
+
+export const summaryOf = (annotations: LabelSet) => <Long text={shortened(annotations['summary'] ?? annotations['description'] ?? '')} />
+
+type Props = Readonly<{
+  status: Status
+  title: ComponentChildren
+  summary: ComponentChildren
+  /** Labels, below the title. */
+  children: ComponentChildren
+  delivery: ComponentChildren
+  sinceMs: number
+  value?: string
+  actions: ComponentChildren
+  /** The row belongs to the row of several alerts above it. */
+  isNested?: boolean
+}>
+
+export const AlertRow = ({ status, title, summary, children, delivery, sinceMs, value, actions, isNested = false }: Props) => (
+  <li class={classes(styles.row, isNested && styles.nested)} data-state={kindOf(status)}>
+    <div class={styles.state}>
+      <AlertState {...status} />
+      <span>{status.labels['severity']}</span>
+    </div>
+    <div class={styles.subject}>
+      <span class={styles.title}>{title}</span> <span>{summary}</span>
+      <div>{children}</div>
+    </div>
+    <div class={styles.delivery}>{delivery}</div>
+    <div class={styles.since}>
+      <time dateTime={new Date(sinceMs).toISOString()} title={`Active since ${timeText(sinceMs)}`}>
+        {agoText(sinceMs)}
+      </time>
+      {value !== undefined && <span>value {value}</span>}
+    </div>
+    <div class={styles.actions}>{actions}</div>
+  </li>
+)
+
+export const MoreRows = ({ children }: { children: ComponentChildren }) => <li class={styles.more}>{children}</li>
+
+export const Receivers = ({ names, note }: Readonly<{ names: string; note?: string | undefined }>) => (
+  <span class={styles.note}>
+    <Icon of={Send} />
+    <span>
+      <span class="unseen">Receiver: </span>
+      <b>{names}</b> {note !== undefined && <span class={styles.sent}>{note}</span>}
+    </span>
+  </span>
+)
+
+/** Why an alert is not notified, with a link to its silence. Shows nothing if it is notified. */
+export function Suppression({ alert, known }: Readonly<{ alert: SentAlert; known: Known }>) {
+  const text = quietText(alert, known)
+  const [id] = alert.status.silencedBy
+  if (text === '') return null
+  return (
+    <span class={styles.note}>
+      <Icon of={acknowledgementOfAlert(alert, known.silences) === null ? BellOff : UserCheck} />
+      {id === undefined ? <span>{text}</span> : <a href={`silences?${new URLSearchParams({ id }).toString()}`}>{text}</a>}
+    </span>
+  )
+}

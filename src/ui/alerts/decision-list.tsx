@@ -1,0 +1,89 @@
+// The decisions of an Alertmanager, one in each row: who was notified, who was not, and why.
+import { BellOff, CheckCheck, Inbox, MailX, Send, type IconNode } from 'lucide'
+import { parseAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
+import type { DecisionResponse } from '../../../protocols/http/decision-responses.ts'
+import { Labels } from '../design/labels.tsx'
+import { List } from '../design/list.tsx'
+import { State, type StateKind } from '../design/state.tsx'
+import { byText, integrationText, type Known, type NamedSilence } from '../parts/decisions.tsx'
+import { capitalized, clockText, seriesText, timeText } from '../text.ts'
+import styles from './decision-list.module.css'
+
+const kinds: Readonly<Record<string, readonly [word: string, state: StateKind, icon?: IconNode]>> = {
+  sent: ['Notified', 'good', Send],
+  failed: ['Failed', 'bad', MailX],
+  silenced: ['Silenced', 'off', BellOff],
+  inhibited: ['Inhibited', 'off', BellOff],
+  muted: ['Muted', 'off', BellOff],
+  deduplicated: ['Already notified', 'off', CheckCheck],
+  waiting: ['Waiting', 'waiting'],
+  held: ['Held back', 'waiting'],
+  // Not "new alert": a sender repeats a resolved alert, which then joins its group again
+  joined: ['Received', 'off', Inbox],
+}
+const kindOf = (decision: string) => kinds[decision] ?? ([capitalized(decision), 'off', undefined] as const)
+export const wordOf = (decision: string): string => kindOf(decision)[0]
+
+/** @param names whether each row names its alerts. */
+export function DecisionList({ decisions, known, names }: { decisions: readonly DecisionResponse[]; known: Known; names: boolean }) {
+  return (
+    <div class={styles.container}>
+      <List>
+        {decisions.map((one, i) => {
+          const [word, state, icon] = kindOf(one.decision)
+          const at = one.lastAt ?? one.at
+          return (
+            <li key={i} class={styles.row}>
+              <time class="quiet" dateTime={at} title={timeText(Date.parse(at))}>
+                {clockText(at)}
+              </time>
+              <State of={state} icon={icon} children={word} />
+              <b>{integrationText(one.receiver ?? '')}</b>
+              <span>
+                <Reason decision={one} known={known} />
+                {one.times !== undefined && one.decision !== 'joined' && (
+                  <span class="quiet">{` · ${one.times} times since ${clockText(one.at)}`}</span>
+                )}
+              </span>
+              {names && <AlertNames decision={one} />}
+            </li>
+          )
+        })}
+      </List>
+    </div>
+  )
+}
+
+function Reason({ decision: { decision, why = '' }, known }: { decision: DecisionResponse; known: Known }) {
+  if (decision === 'silenced') {
+    return why.split(', ').map((id, i) => {
+      const silence = known.silences.find((one) => one.id === id)
+      return [i > 0 && ', ', <a href={`silences?id=${id}`}>{silence === undefined ? `silence ${id.slice(0, 8)}` : silenceText(silence)}</a>]
+    })
+  }
+  if (decision === 'inhibited') {
+    const cause = known.alerts.find(({ fingerprint }) => fingerprint === why)
+    return <>while another alert fires: {cause === undefined ? why : seriesText(cause.labels)}</>
+  }
+  if (decision === 'muted') return <>by the time interval {why}</>
+  return <>{decision === 'joined' ? 'added to the group' : why}</>
+}
+
+function silenceText({ createdBy, comment }: NamedSilence): string {
+  const note = parseAcknowledgementComment(comment)?.note
+  return note === undefined ? `by ${createdBy}: ${comment}` : `acknowledged ${byText(createdBy, note)}`
+}
+
+function AlertNames({ decision: { alerts, alertsLeftOut = 0 } }: { decision: DecisionResponse }) {
+  const count = alerts.length + alertsLeftOut
+  const names = [...new Set(alerts.map(({ labels }) => labels['alertname'] ?? '?'))]
+  return (
+    <span class={styles.alerts} title={alerts.map(({ labels }) => seriesText(labels)).join('\n')}>
+      <b>
+        {names.slice(0, 3).join(', ')}
+        {names.length > 3 && ' …'}
+      </b>{' '}
+      {count === 1 && alerts[0] ? <Labels labels={alerts[0].labels} without={['alertname']} /> : <span class="quiet">{count} alerts</span>}
+    </span>
+  )
+}

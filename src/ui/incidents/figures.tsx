@@ -1,0 +1,24 @@
+// The few values that describe an incident or a list of them, side by side.
+import type { ComponentChildren } from 'preact'
+import { classes } from '../design/classes.ts'
+import { timeText } from '../text.ts'
+import styles from './incident-figures.module.css'
+
+export type Figure = readonly [title: string, value: ComponentChildren, note?: ComponentChildren]
+
+/** A time of a permanent record, with its date. */
+export const datedFigure = (title: string, ms: number): Figure => [title, timeText(ms).slice(11), timeText(ms).slice(0, 10)]
+
+export const Figures = ({ of, class: own }: Readonly<{ of: readonly (Figure | false)[]; class?: string | undefined }>) => (
+  <dl class={classes(styles.figures, own)}>
+    {of
+      .filter((figure) => figure !== false)
+      .map(([title, value, note]) => (
+        <div key={title}>
+          <dt>{title}</dt>
+          <dd>{value}</dd>
+          {note !== undefined && <dd class={styles.note}>{note}</dd>}
+        </div>
+      ))}
+  </dl>
+)

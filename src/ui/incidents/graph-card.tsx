@@ -1,0 +1,68 @@
+// The card with an alert's expression, its graph and the time picker. The code of the graph loads after the page, whose text is more urgent.
+import { ChartLine, Crosshair } from 'lucide'
+import type { ComponentChildren } from 'preact'
+import { useMemo } from 'preact/hooks'
+import { Button, LinkButton } from '../design/button.tsx'
+import { Long } from '../design/labels.tsx'
+import { useLater } from '../navigation/later.ts'
+import { LoadBoundary } from '../parts/load-boundary.tsx'
+import { rangeBetween, resolveRange, useTimeRange, type ResolvedRange } from '../time/range.ts'
+import { TimePicker } from '../time/time-picker.tsx'
+import { durationOf } from '../time/times.ts'
+import { queryLink, type LabelSet } from '../text.ts'
+import styles from './incident-graph.module.css'
+import { rangeAround } from './ranges.ts'
+
+const lengthMsMin = 10_000
+
+type Props = Readonly<{
+  expr: string
+  forMs: number
+  labels: LabelSet
+  unit: string
+  /** The incident, which is shown with the time around it unless the user has chosen a range. */
+  around: Readonly<{ startMs: number; endMs: number | null }> | undefined
+  /** On the page of an alert, the range comes along from other pages, and its parameters must differ from all labels. */
+  page: 'alert' | 'incident'
+  now: number
+  /** Further links, below the graph. */
+  children?: ComponentChildren
+}>
+
+export function GraphCard({ around, page, now, children, ...graph }: Props) {
+  const Graph = useLater(true, async () => (await import('./incident-graph.tsx')).IncidentGraph)
+  // If this followed the clock, the picker would offer to return to each earlier version
+  const own = useMemo(() => rangeAround(around, now), [around?.startMs, around?.endMs])
+  const [range, set] = useTimeRange(own, page === 'alert', page === 'alert' ? '__' : '')
+  const resolved = resolveRange(range, now)
+  const zoom = (fromMs: number, toMs: number): void => set(rangeBetween(Math.min(fromMs, toMs - lengthMsMin), toMs))
+  return (
+    <section class="box">
+      <div class={styles.head}>
+        <h2>Expression</h2>
+        {around !== undefined && (range.from !== own.from || range.to !== own.to) && (
+          <Button icon={Crosshair} label="Show the time of the incident" onClick={() => set(own)} />
+        )}
+        <TimePicker key={own} range={range} set={set} />
+      </div>
+      <code class={styles.expression}>
+        <Long text={graph.expr} />
+      </code>
+      <div class={styles.graph}>
+        <LoadBoundary>{Graph !== null && <Graph {...graph} range={resolved} now={now} zoom={zoom} />}</LoadBoundary>
+      </div>
+      <div class={styles.links}>
+        <LinkButton icon={ChartLine} isSmall href={queryLinkAt(graph.expr, resolved, range.to === 'now')}>
+          Open in Query
+        </LinkButton>
+        {children}
+      </div>
+    </section>
+  )
+}
+
+function queryLinkAt(expr: string, { startMs, endMs }: ResolvedRange, endsNow: boolean): string {
+  const range = new URLSearchParams({ 'g0.range_input': durationOf(Math.ceil((endMs - startMs) / 1000) * 1000) })
+  if (!endsNow) range.set('g0.end_input', new Date(endMs).toISOString().slice(0, 19).replace('T', ' '))
+  return `${queryLink(expr)}&${range.toString()}`
+}

@@ -1,0 +1,48 @@
+// The layout that the pages of an alert and of an incident share.
+import type { ComponentChildren, ComponentProps } from 'preact'
+import { classes } from '../../design/classes.ts'
+import { Labels } from '../../design/labels.tsx'
+import type { StateKind } from '../../design/state.tsx'
+import { Annotations } from '../../incidents/annotations.tsx'
+import { Figures, type Figure } from '../../incidents/figures.tsx'
+import { Section } from '../../parts/load-boundary.tsx'
+import type { LabelSet } from '../../text.ts'
+import styles from './alert-details.module.css'
+
+type LayoutProps = Readonly<{ children: ComponentChildren; side: ComponentChildren; below?: ComponentChildren }>
+
+/** `side` stands at the right on a wide screen, and between the other two on a narrow one. */
+export const DetailsLayout = ({ children, side, below }: LayoutProps) => (
+  <div class={styles.container}>
+    <div class={styles.layout}>
+      <div>{children}</div>
+      <div class={styles.side}>{side}</div>
+      <div>{below}</div>
+    </div>
+  </div>
+)
+
+type SummaryProps = Readonly<{
+  state: StateKind
+  labels: LabelSet
+  annotations: LabelSet
+  figures: readonly (Figure | false)[]
+  /** Below the labels. */
+  children?: ComponentChildren
+}>
+
+export const SummaryCard = ({ state, labels, annotations, figures, children }: SummaryProps) => (
+  <section class={classes('box', styles.summary)} data-edge={state} aria-label="Summary">
+    <Annotations annotations={annotations} />
+    <Labels labels={labels} without={['alertname']} />
+    {children}
+    <Figures of={figures} class={styles.figures} />
+  </section>
+)
+
+/** A section of the page in a card. */
+export const Card = (props: ComponentProps<typeof Section>) => (
+  <div class={classes('box', styles.card)}>
+    <Section {...props} />
+  </div>
+)

@@ -1,0 +1,141 @@
+// A group of alerts on /notifications: its receiver, its alerts, its next flush, and the decisions about it.
+import { ChartLine, Send } from 'lucide'
+import { useState } from 'preact/hooks'
+import type { DecisionResponse, DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
+import { RunbookButton, SilenceButton } from '../../alerts/alert-buttons.tsx'
+import { AlertList, AlertRow, MoreRows, summaryOf, Suppression } from '../../alerts/alert-row.tsx'
+import { fateOf, type SentAlert, type SentGroup } from '../../alerts/alerts-of-alertmanager.ts'
+import { DecisionList } from '../../alerts/decision-list.tsx'
+import { LinkButton } from '../../design/button.tsx'
+import { classes } from '../../design/classes.ts'
+import { Summary } from '../../design/disclosure.tsx'
+import { Icon } from '../../design/icon.tsx'
+import { Labels } from '../../design/labels.tsx'
+import { AcknowledgeButton } from '../../parts/acknowledge-button.tsx'
+import { acknowledgementOfAlert, nextCheckText, Unreached, type Known } from '../../parts/decisions.tsx'
+import { OrderButton } from '../../parts/order-button.tsx'
+import { may } from '../../server/caller.ts'
+import { useApi } from '../../server/load.ts'
+import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
+import { commonLabels, countText, storyLink, webLink, type LabelSet } from '../../text.ts'
+import styles from './notifications.module.css'
+
+export type NextFlush = Readonly<{ group: string; receiver: string; labels: LabelSet; owner?: LabelSet; nextLookAt: string }>
+
+const alertsMax = 200
+
+type Props = Readonly<{
+  group: SentGroup
+  alerts: readonly SentAlert[]
+  flush: NextFlush | undefined
+  lost: ReadonlyMap<string, DecisionResponse>
+  known: Known
+  reload: () => void
+  isOpenFirst: boolean
+  /** Called after a flush that the user requested; null if the user may not request one. */
+  onFlushed: (() => void) | null
+}>
+
+/** The content is only rendered when the group is open, because it may have thousands of alerts. */
+export function Group({ group, alerts, flush, lost, known, reload, isOpenFirst, onFlushed }: Props) {
+  const [isOpen, setOpen] = useState(isOpenFirst)
+  const unreached = lost.get(alerts.find(({ fingerprint }) => lost.has(fingerprint))?.fingerprint ?? '')
+  const common = { ...commonLabels(alerts.map(({ labels }) => labels)), ...group.labels }
+  return (
+    <details class={classes('box', styles.group)} open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <Summary>
+        <b class="name">
+          <Icon of={Send} /> {group.receiver.name}
+        </b>
+        {Object.keys(group.labels).length === 0 ? <span>All alerts together</span> : <Labels labels={group.labels} />}
+        <span class="quiet small">{alerts.length === 1 ? '1 alert' : `${countText(alerts.length)} alerts`}</span>
+        {unreached?.receiver?.startsWith(`${group.receiver.name}/`) === true && <Unreached decision={unreached} />}
+        {flush !== undefined && <span class="push quiet small">{nextCheckText(Date.parse(flush.nextLookAt))}</span>}
+      </Summary>
+      {isOpen && (
+        <>
+          <CommonToAll labels={common} without={['alertname', 'severity', ...Object.keys(group.labels)]} />
+          <AlertList isFlush>
+            {alerts.slice(0, alertsMax).map((alert) => (
+              <OneAlert key={alert.fingerprint} alert={alert} known={known} reload={reload} without={Object.keys(common)} />
+            ))}
+            {alerts.length > alertsMax && <MoreRows>{countText(alerts.length - alertsMax)} more: filter to see them.</MoreRows>}
+          </AlertList>
+        </>
+      )}
+      {isOpen && flush !== undefined && (
+        <div class={styles.foot}>
+          <Why group={flush.group} receiver={group.receiver.name} known={known} />
+          {onFlushed !== null && (
+            <OrderButton
+              name="Check now"
+              path={alertmanagerPath('api/promhive/groups/flush')}
+              parameters={{ group: flush.group }}
+              done={onFlushed}
+            />
+          )}
+        </div>
+      )}
+    </details>
+  )
+}
+
+const CommonToAll = ({ labels, without }: Readonly<{ labels: LabelSet; without: readonly string[] }>) =>
+  Object.keys(labels).every((name) => without.includes(name)) ? null : (
+    <p class={styles.common}>
+      Common labels <Labels labels={labels} without={without} />
+    </p>
+  )
+
+function OneAlert({ alert, known, reload, without }: { alert: SentAlert; known: Known; reload: () => void; without: readonly string[] }) {
+  const { labels, annotations } = alert
+  const isAcknowledged = acknowledgementOfAlert(alert, known.silences) !== null
+  const source = webLink(alert.generatorURL)
+  const name = labels['alertname']
+  return (
+    <AlertRow
+      status={{ state: 'firing', fate: isAcknowledged ? 'acknowledged' : fateOf(alert), labels }}
+      title={source === null ? name : <a href={storyLink(source, labels)} rel="noopener noreferrer" children={name} />}
+      summary={summaryOf(annotations)}
+      delivery={<Suppression alert={alert} known={known} />}
+      sinceMs={Date.parse(alert.startsAt)}
+      actions={
+        <>
+          <AcknowledgeButton alert={alert} isAcknowledged={isAcknowledged} isSmall changed={reload} />
+          {may('silence') && <SilenceButton labels={labels} isSmall changed={reload} />}
+          <RunbookButton annotations={annotations} isSmall />
+          {source !== null && <LinkButton icon={ChartLine} label="Source" isSmall href={source} rel="noopener noreferrer" />}
+        </>
+      }
+    >
+      <Labels labels={labels} without={['alertname', 'severity', ...without]} />
+    </AlertRow>
+  )
+}
+
+type WhyProps = Readonly<{ group: string; receiver: string; known: Known }>
+
+/** Loads the reasons when the user opens it. */
+function Why(props: WhyProps) {
+  const [isOpen, setOpen] = useState(false)
+  return (
+    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <Summary class="quiet small">Why was somebody notified, or not?</Summary>
+      {isOpen && <DecisionsOfGroup {...props} />}
+    </details>
+  )
+}
+
+function DecisionsOfGroup({ group, receiver, known }: WhyProps) {
+  const { answer } = useApi<DecisionsResponse>(alertmanagerPath('api/promhive/decisions'), { group }, 10_000)
+  // Routes with the same matchers have the same group keys
+  const decisions = (answer?.data.groups ?? [])
+    .flatMap((one) => one.decisions)
+    .filter((one) => one.receiver === undefined || one.receiver.startsWith(`${receiver}/`))
+  return (
+    <>
+      {answer !== null && decisions.length === 0 && <p class="hint">Nothing was decided since this Alertmanager started.</p>}
+      <DecisionList decisions={decisions.toReversed()} known={known} names />
+    </>
+  )
+}

@@ -1,0 +1,76 @@
+// A silence in the list: its matchers, author, comment and times, and the number of alerts that it silences.
+import { BellOff, CircleStop, Pencil, RotateCw, UserCheck } from 'lucide'
+import { parseAcknowledgementComment } from '../../../../protocols/http/acknowledgements.ts'
+import { matchersText, operatorOf } from '../../alerts/matchers.ts'
+import { Button, LinkButton } from '../../design/button.tsx'
+import { Label, Long } from '../../design/labels.tsx'
+import { State } from '../../design/state.tsx'
+import { may } from '../../server/caller.ts'
+import { nowMs } from '../../server/clock.ts'
+import { agoText, capitalized, clockText, countText, roughly, timeText } from '../../text.ts'
+import type { Draft } from './silence-form.tsx'
+import styles from './silences.module.css'
+
+export type Silence = Draft & Readonly<{ id: string; status: Readonly<{ state: 'active' | 'pending' | 'expired' }> }>
+
+/** @param silenced the number of alerts; undefined while it is unknown. */
+export function SilenceRow({
+  silence,
+  silenced,
+  expire,
+}: Readonly<{ silence: Silence; silenced: number | undefined; expire: () => void }>) {
+  const { id, status, matchers, comment, createdBy, startsAt, endsAt } = silence
+  const { state } = status
+  const note = parseAcknowledgementComment(comment)?.note
+  const untilText = (time: string): string => roughly(Math.max(1_000, Date.parse(time) - nowMs()))
+  const alertsLink = `notifications?${new URLSearchParams({ filter: matchersText(matchers), silenced: 'true' }).toString()}`
+  return (
+    <li class={styles.row}>
+      <div class={styles.state}>
+        <State
+          of={state === 'active' ? 'good' : state === 'pending' ? 'waiting' : 'off'}
+          icon={state !== 'active' ? undefined : note === undefined ? BellOff : UserCheck}
+          isBadge
+        >
+          {capitalized(state)}
+        </State>
+      </div>
+      <div class={styles.subject}>
+        <b>
+          <Long text={note === undefined ? comment : `Acknowledged${note === '' ? '' : `: ${note}`}`} />
+        </b>{' '}
+        <span class="quiet">by {createdBy}</span>
+        <div class={styles.matchers}>
+          {matchers.map((matcher, i) => (
+            <Label key={i} name={matcher.name} operator={operatorOf(matcher)} value={matcher.value} />
+          ))}
+        </div>
+      </div>
+      <div class={styles.effect}>
+        {state === 'active' &&
+          silenced !== undefined &&
+          (silenced === 0 ? (
+            <span class="quiet">Matches no alerts</span>
+          ) : (
+            <a href={alertsLink}>Silences {silenced === 1 ? '1 alert' : `${countText(silenced)} alerts`}</a>
+          ))}
+      </div>
+      <div class={styles.time} title={`${timeText(Date.parse(startsAt))} – ${timeText(Date.parse(endsAt))}`}>
+        {state === 'expired' ? agoText(endsAt) : state === 'pending' ? `starts in ${untilText(startsAt)}` : `${untilText(endsAt)} left`}
+        <span>until {clockText(endsAt)}</span>
+      </div>
+      <div class={styles.actions}>
+        {may('silence') && (
+          <LinkButton
+            icon={state === 'expired' ? RotateCw : Pencil}
+            isSmall
+            href={`silences?${new URLSearchParams({ new: '1', id }).toString()}`}
+          >
+            {state === 'expired' ? 'Recreate' : 'Edit'}
+          </LinkButton>
+        )}
+        {state !== 'expired' && may('silence') && <Button icon={CircleStop} isSmall onClick={expire} children="Expire" />}
+      </div>
+    </li>
+  )
+}
