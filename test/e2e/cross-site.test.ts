@@ -170,7 +170,7 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     const before = (await silences()).length
     await page.goto(`http://proxy.test:${await proxyTo(ports.alertmanager)}/#/silences/new?filter=%7Balertname%3D%22A%22%7D`)
     await page.getByLabel('Your name').fill('me')
-    await page.getByLabel('Why').fill('maintenance')
+    await page.getByLabel('Comment').fill('maintenance')
     await page.getByRole('button', { name: 'Silence for 2 h' }).click()
     await page.getByText('The silence is set').waitFor()
     expect(await silences()).toHaveLength(before + 1)

@@ -36,18 +36,32 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
 
   const text = () => page.innerText('main')
   const button = (name) => page.getByRole('button', { name, exact: true })
-  const rows = () => page.locator('.incident-rows > li').allInnerTexts()
+  const rows = () => page.getByRole('group', { name: 'Incidents' }).getByRole('listitem').allInnerTexts()
   async function inspect(name) {
     await eventually(() => page.textContent('main')).not.toContain('Loading …')
     expect(await page.getByRole('alert').allInnerTexts()).toEqual([])
     for (const width of [390, 1440]) {
       await page.setViewportSize({ width, height: 900 })
       // The style sheet clips what is wider, so the page itself would not scroll
-      await eventually(() => page.locator('main').evaluate((main) => main.scrollWidth)).toBe(width)
+      await eventually(() => page.locator('main').evaluate((main) => main.scrollWidth - main.clientWidth)).toBe(0)
       if (width === 390) await expectAccessible(page)
       await page.emulateMedia({ colorScheme: width === 390 ? 'dark' : 'light' })
       await screenshot(page, `${name}-${width}`, { fullPage: true })
     }
+  }
+
+  /** Drags over the last fifth of the graph, and returns the range in the address. */
+  async function zoomIntoEnd(prefix) {
+    await page.locator('.u-over').waitFor()
+    await page.waitForLoadState('networkidle')
+    const { x, y, width } = await page.locator('.u-over').boundingBox()
+    await page.mouse.move(x + 0.8 * width, y + 50)
+    await page.mouse.down()
+    await page.mouse.move(x + width - 2, y + 50, { steps: 3 })
+    await page.mouse.up()
+    await page.waitForURL(new RegExp(`&${prefix}from=\\d+&${prefix}to=\\d+`))
+    const [from, to] = ['from', 'to'].map((name) => Number(new URL(page.url()).searchParams.get(prefix + name)))
+    return { from, to }
   }
 
   async function startSite() {
@@ -109,7 +123,7 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     const [paged] = (await site.notification(0)).alerts
     await page.goto(paged.generatorURL)
     await page.getByRole('link', { name: 'TargetDown' }).click()
-    await eventually(text).toMatch(/firing for[^]*stopped answering[^]*Notified team \(webhook\) that it is firing/)
+    await eventually(text).toMatch(/Firing for[^]*went down[^]*Notified team \(webhook\) that it is firing/)
     const address = page.url()
     await page.locator('canvas').waitFor()
     await inspect('incident-firing')
@@ -122,7 +136,7 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     await screenshot(page, 'incident-acknowledged')
     site.deploy('1.42')
     const [first] = (await site.notification(1)).alerts
-    await page.getByText('resolved after').waitFor()
+    await page.getByText('Resolved after').waitFor()
     expect(await button('Withdraw').count()).toBe(0)
 
     await sleep(3_000)
@@ -137,22 +151,25 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     await eventually(text).toMatch(
       /Pending\n[^]*Firing\n[^]*was deployed: 1\.41 → 1\.42[^]*Resolved\n[^]*Afterwards[^]*TargetDown began to fire/,
     )
-    expect(await text()).toContain(`Fired\n${shown(first.startsAt)}\nResolved\n${shown(first.endsAt)}\nValue\n0\nExpression\nup == 0`)
+    const figure = (time) => shown(time).split(' ').toReversed().join('\n')
+    expect(await text()).toContain(`Fired\n${figure(first.startsAt)}\nResolved\n${figure(first.endsAt)}\nValue\n0\n`)
+    expect(await page.locator('main code').innerText()).toBe('up == 0')
     expect(await text()).toContain('<b>Not</b> javascript:alert(1)')
-    expect(await page.locator('.incident-annotation a').allInnerTexts()).toEqual([
+    expect(await page.getByRole('region', { name: 'Summary' }).getByRole('link').allInnerTexts()).toEqual([
       'http://127.0.0.1:1/wiki/Down_(host)',
-      'http://127.0.0.1:1/runbook',
     ])
+    expect(await page.getByRole('link', { name: 'Runbook' }).getAttribute('href')).toBe('http://127.0.0.1:1/runbook')
     await button('Copy as Markdown').click()
     await page.getByText('Copied').waitFor()
     const markdown = await page.evaluate('navigator.clipboard.readText()')
     for (const part of [`| ${shown(first.startsAt)} | Firing |`, 'Acknowledged by kim', '1.41 → 1.42 |', `<${address}>`, 'Asia/Tokyo'])
       expect(markdown).toContain(part)
-    expect(markdown.match(/^\| \d/gm)).toHaveLength(await page.locator('.incident-events li').count())
-    for (let i = 0; i < 3; i++) await button('Zoom in').press('Enter')
-    const { from, to } = Object.fromEntries(new URL(page.url()).searchParams)
-    expect(Date.parse(to) - Date.parse(from)).toBeLessThan(3 * minuteMs)
-    expect(Date.parse(to)).toBeGreaterThan(Date.parse(first.endsAt))
+    expect(markdown.match(/^\| \d/gm)).toHaveLength(await page.locator('main ol > li').count())
+    const zoomed = await zoomIntoEnd('')
+    expect(zoomed.to - zoomed.from).toBeLessThan(3 * minuteMs)
+    expect(zoomed.from).toBeLessThan(Date.parse(first.startsAt))
+    await button('Back to the previous range').click()
+    await button('Show the time of the incident').waitFor({ state: 'detached' })
     await inspect('incident-resolved')
 
     const both = [second, first].map(({ startsAt, endsAt }) =>
@@ -168,9 +185,16 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     )
     await page.getByRole('link', { name: 'Runbook', exact: true }).waitFor()
     await inspect('alert-resolved')
+    // The range is not taken for labels of the alert
+    await page.goto(`${site.url}/alert?${new URLSearchParams({ ...paged.labels, __from: 'now-15m', __to: 'now' })}`)
+    await zoomIntoEnd('__')
+    expect(await text()).not.toContain('from=')
+    await eventually(rows).toEqual(both)
+    await page.goBack()
+    await button('Time range: Last 15 minutes').waitFor()
     await page.getByRole('link', { name: 'Incidents', exact: true }).click()
     await eventually(rows).toEqual(both)
-    expect((await rows())[1]).toContain('paged team · acknowledged by kim')
+    expect((await rows())[1]).toMatch(/Notified team\s+Acknowledged by kim/)
     await page.getByRole('link', { name: 'Backtest TargetDown' }).click()
     await page.getByText('It would have fired').waitFor()
   })
@@ -200,7 +224,7 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     const server = await home.start(`--web.access.file=${home.path}/access.yml`)
     onTestFinished(() => server.stop().then(() => home.remove()))
     const count = async () => (await rows()).length
-    const ranking = () => page.locator('.incident-rules tbody tr').allInnerTexts()
+    const ranking = () => page.getByRole('table', { name: 'Incidents by rule' }).getByRole('rowgroup').getByRole('row').allInnerTexts()
 
     await page.setExtraHTTPHeaders(bearer('admin'))
     await page.goto(`${server.url}/incidents?last=7d`)
@@ -213,11 +237,12 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     await eventually(count).toBe(4)
     await button('Last night').click()
     await eventually(count).toBe(3)
+    expect([...new URL(page.url()).searchParams.keys()]).toEqual(['order', 'from', 'to'])
     await inspect('list')
     const filter = page.getByLabel('Filter by name')
     for (const [search, expected] of Object.entries({ disk: 2, 'db1.': 1, 'team!=shop': 1, 'team="shop" x': 0, '{team=~"s.*"}': 2 })) {
       await filter.fill(search)
-      await filter.press('Enter')
+      await page.waitForURL(({ searchParams }) => searchParams.get('search') === search)
       await eventually(count).toBe(expected)
       await eventually(() => page.getByRole('alert').count()).toBe(Number(expected === 0))
     }

@@ -213,7 +213,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
 
   it('tells what happened before an alert, or that this is unknown, and links to its machine', async () => {
     await open(alertPath)
-    for (const event of [/\(node\) stopped answering/, /\(app\) stopped answering/, /TargetDown .*job="app"/])
+    for (const event of [/\(node\) went down/, /\(app\) went down/, /TargetDown .*job="app"/])
       await eventually(() => section('Shortly before').innerText()).toMatch(event)
     await eventually(() => page.locator('a[href^="dashboard?"]').allInnerTexts()).toEqual(['Machine', 'Job node'])
     await page.getByRole('link', { name: 'Machine' }).click()

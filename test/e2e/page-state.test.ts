@@ -64,7 +64,7 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
       Headers.prototype.get = function (name) { return name === 'date' ? null : get.call(this, name) } }`)
     await page.goto(`${server.url}/alert?alertname=Always`)
     await page.getByText('It fired once').waitFor()
-    await page.getByText('Goes to').waitFor()
+    await page.getByRole('term').getByText('Receiver').waitFor()
     expect.soft(urls.filter((url) => url.includes('process_start_time')).length).toBeLessThan(5)
     const isGraph = (url: string) => url.includes('query_range?')
     await until('the graph', () => urls.some(isGraph) || null)
@@ -89,9 +89,9 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     const read = async () => (await fetch(`${alertmanager}/api/v2/silence/${silenceID}`)).json()
     const before = await read()
     await page.goto(`${alertmanager}/silences?new=1&id=${silenceID}`)
-    await page.getByLabel('Why').fill('new')
+    await page.getByLabel('Comment').fill('new')
     await page.keyboard.press('Enter')
-    await button('New silence').waitFor()
+    await page.getByRole('dialog').waitFor({ state: 'detached' })
     expect(await read()).toEqual({ ...before, comment: 'new', updatedAt: expect.any(String) })
   })
 
@@ -160,7 +160,7 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
 
   it('switches off a filter that is on by default', async () => {
     await page.goto(`${alertmanager}/notifications?view=history`)
-    await button('notified').click()
+    await button('Notified').click()
     expect(parameter(page.url(), 'decision')).toBe('failed')
   })
 

@@ -86,12 +86,15 @@ describe.skipIf(!process.env.LONG || missingPrograms('chromium') !== '').each(sh
     if (count === 1) await guarded.restart(0)
     await page.goto(`${last}/silences`)
     await page.getByRole('button', { name: 'New silence' }).click()
-    await page.getByLabel('Alerts with these labels').fill('alertname="Down"')
-    await page.getByLabel('Why').fill('release')
+    await page.getByLabel('Matchers').fill('alertname="Down"')
+    await page.getByLabel('Comment').fill('release')
     await page.getByRole('button', { name: 'Silence for' }).click()
     await page.getByText('by dora@example.org').waitFor()
     await page.goto(`${guarded.nodes.at(-1).alertmanager}/silences`)
-    await page.getByText('alertname="Down", team="shop"').waitFor()
+    await page
+      .getByRole('listitem')
+      .filter({ hasText: /alertname=Down\s*team=shop/ })
+      .waitFor()
 
     await page.goto(`${first}/query`)
     expect(await page.evaluate("fetch('api/v1/admin/tsdb/delete_series?match[]=orders', { method: 'POST' }).then((r) => r.status)")).toBe(

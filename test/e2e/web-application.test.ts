@@ -185,7 +185,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       ['notifications?view=history', 'already notified'],
       ['notifications?view=route&labels=a%3Db', 'every alert'],
       ['silences', 'No silences'],
-      ['silences?new=1', 'Alerts with these labels'],
+      ['silences?new=1', 'Matchers'],
       ['status', 'It works alone'],
     ])
   })
@@ -268,15 +268,15 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
   it('silences alerts, ends the silence, and takes that back', async () => {
     await page.goto(`${alertmanager}/#/silences/new?filter=%7Balertname%3D%22Hostile%22%7D`)
     await page.getByLabel('Your name').fill('kim')
-    await page.getByLabel('Why').fill('migration')
+    await page.getByLabel('Comment').fill('migration')
     await page.getByRole('button', { name: 'Silence for 2 h' }).click()
-    await page.getByText('mutes 2 now').waitFor()
-    await page.getByRole('button', { name: 'End now' }).click()
-    await page.getByText('The silence has ended').waitFor()
+    await page.getByText('Silences 2 alerts').waitFor()
+    await page.getByRole('button', { name: 'Expire', exact: true }).click()
+    await page.getByText('The silence has expired').waitFor()
     await page.getByRole('button', { name: 'Undo' }).click()
-    await page.getByText('mutes 2 now').waitFor()
+    await page.getByText('Silences 2 alerts').waitFor()
     await page.goto(`${alertmanager}/notifications?silenced=true`)
-    await page.getByText('Its silence').first().waitFor()
+    await page.getByRole('link', { name: 'by kim: migration' }).first().waitFor()
   })
 
   it('shows values where the graph is pointed at, by mouse or keys, beside those of a time before, and expressions in order', async () => {
@@ -356,7 +356,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.getByRole('button', { name: 'Silence' }).click()
     await page.getByRole('dialog').getByText('It matches one alert now').waitFor()
     await page.getByLabel('Your name').fill('kim')
-    await page.getByLabel('Why').fill('known')
+    await page.getByLabel('Comment').fill('known')
     await page.getByRole('button', { name: 'Silence for 2 h' }).click()
     await page.getByText('The silence is set').waitFor()
     await page.getByRole('button', { name: 'Undo' }).click()

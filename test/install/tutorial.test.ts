@@ -190,7 +190,7 @@ describe.skipIf(work === undefined)('the manual (skipped unless run by npm run t
       .first()
       .click()
     await page.getByLabel('Your name').fill('Kim')
-    await page.getByLabel('Why').fill('planned')
+    await page.getByLabel('Comment').fill('planned')
     await page.getByRole('button', { name: /^Silence for/ }).click()
     await soon('the silence is set', async () => (await silences(monitor)).length === 1)
     expect([...origins]).toEqual([url])

@@ -1,10 +1,9 @@
-// The buttons that silence an alert and open its runbook.
+// The buttons that silence an alert and open its runbook. A wide list hides their texts, so they have labels too.
 import { BellOff, BookOpen } from 'lucide'
 import { useState } from 'preact/hooks'
-import { Button } from '../design/button.tsx'
-import { WebLink } from '../design/web-link.tsx'
+import { Button, LinkButton } from '../design/button.tsx'
 import { useLater } from '../navigation/later.ts'
-import type { LabelSet } from '../text.ts'
+import { webLink, type LabelSet } from '../text.ts'
 
 type Props = Readonly<{ labels: LabelSet; isSmall?: boolean; /** Called when the dialog is closed. */ changed: () => void }>
 
@@ -14,16 +13,29 @@ export function SilenceButton({ labels, isSmall, changed }: Props) {
   const Dialog = useLater(chosen !== null, async () => (await import('../pages/silences/silence-dialog.tsx')).SilenceDialog)
   return (
     <>
-      <Button icon={BellOff} isSmall={isSmall} onClick={() => setChosen(labels)}>
-        Silence
+      <Button icon={BellOff} label="Silence" data-action="silence" isSmall={isSmall} onClick={() => setChosen(labels)}>
+        <span>Silence</span>
       </Button>
       {chosen !== null && Dialog !== null && <Dialog labels={chosen} close={() => (setChosen(null), changed())} />}
     </>
   )
 }
 
-export const RunbookButton = ({ annotations, isSmall }: Readonly<{ annotations: LabelSet; isSmall?: boolean }>) => (
-  <WebLink to={annotations['runbook_url']} button={{ icon: BookOpen, isSmall }}>
-    Runbook
-  </WebLink>
-)
+export function RunbookButton({ annotations, isSmall }: Readonly<{ annotations: LabelSet; isSmall?: boolean }>) {
+  const href = webLink(annotations['runbook_url'])
+  return (
+    href !== null && (
+      <LinkButton
+        icon={BookOpen}
+        label="Runbook"
+        data-action="runbook"
+        isSmall={isSmall}
+        href={href}
+        target="_blank"
+        rel="noopener noreferrer"
+      >
+        <span>Runbook</span>
+      </LinkButton>
+    )
+  )
+}

@@ -24,6 +24,11 @@ const kinds: Readonly<Record<string, readonly [word: string, state: StateKind, i
 const kindOf = (decision: string) => kinds[decision] ?? ([capitalized(decision), 'off', undefined] as const)
 export const wordOf = (decision: string): string => kindOf(decision)[0]
 
+const lastMsOf = ({ at, lastAt = at }: DecisionResponse): number => Date.parse(lastAt)
+
+/** By the times that the rows show, which for a repeated decision is its last. @param decisions the oldest first. */
+export const newestFirst = (decisions: readonly DecisionResponse[]) => decisions.toReversed().sort((a, b) => lastMsOf(b) - lastMsOf(a))
+
 /** @param names whether each row names its alerts. */
 export function DecisionList({ decisions, known, names }: { decisions: readonly DecisionResponse[]; known: Known; names: boolean }) {
   return (
@@ -42,7 +47,7 @@ export function DecisionList({ decisions, known, names }: { decisions: readonly 
               <span>
                 <Reason decision={one} known={known} />
                 {one.times !== undefined && one.decision !== 'joined' && (
-                  <span class="quiet">{` · ${one.times} times since ${clockText(one.at)}`}</span>
+                  <span class="quiet">{` (${one.times} times since ${clockText(one.at)})`}</span>
                 )}
               </span>
               {names && <AlertNames decision={one} />}

@@ -2,7 +2,7 @@
 import { Fragment } from 'preact'
 import { Long } from '../design/labels.tsx'
 import { WebLink } from '../design/web-link.tsx'
-import { shortened, type LabelSet } from '../text.ts'
+import { shortened, webLink, type LabelSet } from '../text.ts'
 import { splitAtLinks } from './links-in-text.ts'
 import { classes } from '../design/classes.ts'
 import styles from './incident-annotations.module.css'
@@ -12,7 +12,10 @@ const sentences = ['summary', 'description']
 export function Annotations({ annotations }: { annotations: LabelSet }) {
   const names = [
     ...sentences.filter((name) => name in annotations),
-    ...Object.keys(annotations).filter((name) => !sentences.includes(name)),
+    // A runbook with a web address has a button
+    ...Object.keys(annotations).filter(
+      (name) => !sentences.includes(name) && (name !== 'runbook_url' || webLink(annotations[name]) === null),
+    ),
   ]
   return names.map((name) => (
     <p key={name} class={classes(styles.annotation, name === 'summary' && styles.summary, !sentences.includes(name) && 'small')}>

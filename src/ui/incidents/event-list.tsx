@@ -68,10 +68,12 @@ type Props = Readonly<{
 export function EventList({ events, dayMs, shownMax = Infinity }: Props) {
   const [isWhole, setWhole] = useState(false)
   if (events.length === 0) return null
+  // The button takes the room of one or two events
+  const isLong = events.length > shownMax + 2
   return (
     <>
       <ol class={styles.events}>
-        {(isWhole ? events : events.slice(0, shownMax)).map(({ atMs, text, level, kind, link, isChange = false }, i) => (
+        {(isWhole || !isLong ? events : events.slice(0, shownMax)).map(({ atMs, text, level, kind, link, isChange = false }, i) => (
           <li key={i} data-level={kind === 'pending' ? 'waiting' : level} data-change={isChange || undefined}>
             <time dateTime={new Date(atMs).toISOString()}>{exactClock(atMs, dayMs)}</time>
             <span class={styles.mark}>
@@ -81,7 +83,7 @@ export function EventList({ events, dayMs, shownMax = Infinity }: Props) {
           </li>
         ))}
       </ol>
-      {events.length > shownMax && (
+      {isLong && (
         <Button kind="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
           {isWhole ? 'Show fewer' : `Show all ${events.length}`}
         </Button>

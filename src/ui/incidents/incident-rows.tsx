@@ -8,6 +8,7 @@ import { State } from '../design/state.tsx'
 import { capitalized, shortened } from '../text.ts'
 import styles from './incident-rows.module.css'
 import { exactClock, incidentLink, lengthOf, stateOf, type Range } from './incident-text.ts'
+import { nowMs } from '../server/clock.ts'
 
 type Props = Readonly<{
   incidents: readonly ListedIncident[]
@@ -48,8 +49,8 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
               </div>
               <div class={styles.time}>
                 <span>{endMs === null ? `since ${exactClock(fromMs)}` : `${exactClock(fromMs)} – ${exactClock(endMs, fromMs)}`}</span>
-                <b>{lengthOf(incident, now)}</b>
-                {range !== undefined && <Track startMs={fromMs} endMs={endMs ?? now} range={range} hasFired={firedMs !== null} />}
+                <b>{lengthOf(incident, Math.max(now, nowMs()))}</b>
+                {range !== undefined && <Track incident={incident} range={range} now={now} />}
               </div>
             </li>
           )
@@ -59,12 +60,19 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
   )
 }
 
-/** Incidents of the same time have their bars above each other. */
-function Track({ startMs, endMs, range, hasFired }: Range & Readonly<{ range: Range; hasFired: boolean }>) {
+/** The pending and the firing time of an incident. Incidents of the same time have their bars above each other. */
+function Track({ incident: { startMs, firedMs, endMs }, range, now }: Readonly<{ incident: ListedIncident; range: Range; now: number }>) {
   const percentOf = (ms: number): number => 100 * Math.max(0, Math.min(1, (ms - range.startMs) / (range.endMs - range.startMs)))
+  const bar = (phase: 'pending' | 'firing', fromMs: number, toMs: number) =>
+    fromMs <= range.endMs &&
+    toMs >= range.startMs && (
+      <i data-phase={phase} style={{ left: `min(${percentOf(fromMs)}%, 100% - 3px)`, width: `${percentOf(toMs) - percentOf(fromMs)}%` }} />
+    )
+  const lastMs = endMs ?? now
   return (
-    <span class={styles.track} data-fired={hasFired || undefined}>
-      <i style={{ left: `min(${percentOf(startMs)}%, 100% - 4px)`, width: `${percentOf(endMs) - percentOf(startMs)}%` }} />
+    <span class={styles.track}>
+      {startMs !== firedMs && bar('pending', startMs, firedMs ?? lastMs)}
+      {firedMs !== null && bar('firing', firedMs, lastMs)}
     </span>
   )
 }

@@ -117,9 +117,9 @@ function alertEvents(incidents: readonly ListedIncident[], subject: Subject, ran
     }
     const ended = some.filter(({ endMs, endReason }) => isInRange(endMs) && endReason === 'resolved')
     const event = (one: ListedIncident, atMs: number, kind: keyof typeof verbs): NearbyEvent => {
-      const shared = new Set(
-        Object.keys(one.labels).filter((label) => label === 'alertname' || one.labels[label] === subject.labels[label]),
-      )
+      // The severity is only needed to distinguish another alert of the same name
+      const hidden = name === subject.labels['alertname'] ? ['alertname'] : ['alertname', 'severity']
+      const shared = new Set([...hidden, ...Object.keys(one.labels).filter((label) => one.labels[label] === subject.labels[label])])
       const text = `${name} ${seriesText(one.labels, shared).replace(/^\{\}$/, '')}`.trim()
       return {
         atMs,

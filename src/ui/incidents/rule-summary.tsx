@@ -53,7 +53,7 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
             name: title,
             width: i < 2 ? '4.5rem' : '6rem',
             isNumber: true,
-            isExtra: i >= 2,
+            isExtra: name !== by,
             order: name === by ? ('down' as const) : ('' as const),
             sort: () => setOrder(name),
             show: (rule: (typeof shown)[number]) => countText(rule[name]),

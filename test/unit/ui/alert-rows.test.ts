@@ -1,8 +1,9 @@
 // How /alerts stays quiet: the order of alerts, and which of them are one line.
 import { expect, it } from 'vitest'
-import { alikeOf, linesOf, rowsOf, spreadOf } from '../../../src/ui/pages/alerts/alert-rows.ts'
+import { alertValue, alikeOf, linesOf, rowsOf, searchedText, spreadOf, spreadText } from '../../../src/ui/pages/alerts/alert-rows.ts'
 import { levelOf } from '../../../src/ui/alerts/severity.ts'
 import { shortened } from '../../../src/ui/text.ts'
+import { matches } from '../../../src/ui/text.ts'
 
 const alert = (labels, state = 'firing') => ({ labels, annotations: {}, state, activeAt: '2026-01-02T03:04:05Z', value: '1' })
 const rule = (...alerts) => ({ type: 'alerting', query: 'up == 0', alerts })
@@ -69,4 +70,21 @@ it('tells which labels an alert shares with its siblings', () => {
     { name: 'host', value: '1', count: 2 },
     { name: 'device', value: 'a', count: 1 },
   ])
+})
+
+it('names the first values in which alerts differ', () => {
+  expect(spreadText([10, 2, 1, 3, 11].map((i) => ({ job: 'node', host: `db-${i}` })))).toBe('host: db-1, db-2, db-3 and 2 more')
+})
+
+it('reads infinite values', () => {
+  expect(['+Inf', '-Inf', '1e+00'].map(alertValue)).toEqual([Infinity, -Infinity, 1])
+})
+
+it.each([
+  ['job=node', true],
+  ['job="node" full', true],
+  ['job=db', false],
+])('filters alerts by %s', (filter, expected) => {
+  const row = { alert: { labels: { job: 'node', host: 'db' }, annotations: { summary: 'Full' } } }
+  expect(matches(filter, searchedText(row))).toBe(expected)
 })

@@ -1,7 +1,14 @@
 // What the pages conclude from an Alertmanager's groups and history.
 import { expect, it } from 'vitest'
 import { runScript, upstreamOptions } from '../../../src/promql/promqltest/runner.ts'
-import { alertsOf, beginsQuery, deadReceivers, finderOf, lostMessages } from '../../../src/ui/alerts/alerts-of-alertmanager.ts'
+import {
+  alertsOf,
+  beginsQuery,
+  deadReceivers,
+  finderOf,
+  lostMessages,
+  notificationTimes,
+} from '../../../src/ui/alerts/alerts-of-alertmanager.ts'
 
 it('an alert is muted where all its groups are', () => {
   const group = (fingerprint, ...mutedBy) => ({ alerts: [{ fingerprint, status: { mutedBy } }] })
@@ -50,4 +57,14 @@ eval instant at 31m ${beginsQuery()}
 it('does not mistake an alert for one with an additional label', () => {
   const sent = [{ labels: { alertname: 'A', region: 'north' } }, { labels: { alertname: 'A', region: 'north', disk: 'a' } }]
   for (const all of [sent, sent.toReversed()]) expect(finderOf(all)({ alertname: 'A' })).toBe(sent[0])
+})
+
+it('finds the last delivered notification of each alert', () => {
+  const at = (ms) => new Date(ms).toISOString()
+  const decisions = [
+    { decision: 'failed', at: at(9), alerts: [{ fingerprint: 'a' }, { fingerprint: 'c' }] },
+    { decision: 'sent', at: at(3), lastAt: at(7), alerts: [{ fingerprint: 'a' }] },
+    { decision: 'sent', at: at(1), alerts: [{ fingerprint: 'a' }, { fingerprint: 'b' }] },
+  ]
+  expect(Object.fromEntries(notificationTimes({ decisions, decisionsLeftOut: 0 }))).toEqual({ a: 7, b: 1 })
 })

@@ -1,7 +1,8 @@
 // What the pages of incidents find in samples, annotations and their addresses.
 import { expect, it } from 'vitest'
 import { splitAtLinks } from '../../../src/ui/incidents/links-in-text.ts'
-import { selectorsOf } from '../../../src/ui/incidents/list-filter.ts'
+import { defaultRange, listFilter, selectorsOf } from '../../../src/ui/incidents/list-filter.ts'
+import { rangeAround } from '../../../src/ui/incidents/ranges.ts'
 import { isRelated, targetEvents } from '../../../src/ui/incidents/target-events.ts'
 
 /** A sample every 10 s from 1,000 s; `_` stands for none. */
@@ -15,7 +16,7 @@ const started = (instance, values) => series('process_start_time_seconds', insta
 // prettier-ignore
 it.each([
   ['nothing', [series('up', 'a', '1 1 1'), started('a', '5 5 5'), version('a', '1', '1 1 1')], []],
-  ['an outage', [series('up', 'a', '1 0 0 1'), version('a', '1', '1 _ _ 1')], ['1010 a stopped answering', '1030 a answered again']],
+  ['an outage', [series('up', 'a', '1 0 0 1'), version('a', '1', '1 _ _ 1')], ['1010 a went down', '1030 a came back up']],
   ['a restart whose time varies', [started('a', '5 1007 1008 1007')], ['1007 a started']],
   ['a reload, but not the one at the start', [started('a', '1001 1001'), series('prometheus_config_last_reload_success_timestamp_seconds', 'a', '1003 1500')],
     ['1001 a started', '1500 a read its configuration']],
@@ -60,4 +61,26 @@ it.each([
   ['job="node', null],
 ])('reads the filter %j', (search, expected) => {
   expect(selectorsOf(search)).toEqual(expected)
+})
+
+const [hourMs, now] = [3_600_000, Date.parse('2026-01-10T12:00Z')]
+
+it.each([
+  ['', now - 24 * hourMs, null],
+  ['last=7d', now - 168 * hourMs, null],
+  ['last=1h30m', now - 1.5 * hourMs, null],
+  ['last=soon', now - 24 * hourMs, null],
+  ['last=100y', 0, null],
+  ['last=2h&to=2026-01-10T10:00:00.000Z', now - 4 * hourMs, now - 2 * hourMs],
+])('reads the range of the address %j', (search, startMs, endMs) => {
+  const parameters = new URLSearchParams(search)
+  expect(listFilter(parameters, defaultRange(parameters), now)).toMatchObject({ startMs, endMs })
+})
+
+it.each([
+  ['an old incident', now - 6 * hourMs, now - 3 * hourMs, now - 7 * hourMs, now - 2 * hourMs],
+  ['one that has just ended', now - 3 * hourMs, now, now - 4 * hourMs, 'now'],
+  ['a new one', now, null, now - hourMs / 6, 'now'],
+])('shows the time around %s', (_, startMs, endMs, from, to) => {
+  expect(rangeAround({ startMs, endMs }, now)).toEqual({ from: String(from), to: String(to) })
 })

@@ -17,7 +17,7 @@ export const DetailsLayout = ({ children, side, below }: LayoutProps) => (
     <div class={styles.layout}>
       <div>{children}</div>
       <div class={styles.side}>{side}</div>
-      <div>{below}</div>
+      <div class={styles.below}>{below}</div>
     </div>
   </div>
 )

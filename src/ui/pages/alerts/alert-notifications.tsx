@@ -8,7 +8,7 @@ import { smallest } from '../../graphs/extremes.ts'
 import { hasAlertmanager, showsAlertmanager, useFlags } from '../../server/flags.ts'
 import { isReliable, useApi } from '../../server/load.ts'
 import { equalMatchers, matcherText } from '../../alerts/matchers.ts'
-import { DecisionList } from '../../alerts/decision-list.tsx'
+import { DecisionList, newestFirst } from '../../alerts/decision-list.tsx'
 import { nextCheckText, type Known } from '../../parts/decisions.tsx'
 import { Button } from '../../design/button.tsx'
 import type { LabelSet } from '../../text.ts'
@@ -30,7 +30,7 @@ export function AlertNotifications({ labels, known, isFiring, isMissing, inciden
   const decided = useApi<DecisionsResponse>(isShown ? 'alertmanager/api/promhive/decisions' : '', { filter }, 10_000)
   const alertmanagers = useAlertmanagers()
   const groups = decided.answer?.data.groups ?? []
-  const decisions = groups.flatMap((group) => group.decisions).sort((a, b) => Date.parse(b.lastAt ?? b.at) - Date.parse(a.lastAt ?? a.at))
+  const decisions = newestFirst(groups.flatMap((group) => group.decisions))
   const [isWhole, setWhole] = useState(false)
   const incident = useApi<Incident>(hasAlertmanager(flags) && incidentId !== undefined ? `${incidentsApi}/${incidentId}` : '', {}, 10_000)
   const recorded = incident.answer?.data

@@ -68,7 +68,8 @@ export function spreadOf(all: readonly LabelSet[]): Readonly<{ common: LabelSet;
 export function spreadText(all: readonly LabelSet[]): string {
   const [name] = spreadOf(all).differing[0] ?? []
   if (name === undefined) return ''
-  const values = [...new Set(all.flatMap((labels) => labels[name] ?? []))].sort()
+  // Shorter values come first, so that `db-2` is before `db-10`
+  const values = [...new Set(all.flatMap((labels) => labels[name] ?? []))].sort((a, b) => a.length - b.length || (a < b ? -1 : 1))
   const shown = values.slice(0, apartMax).map((value) => (value.length > 40 ? `${value.slice(0, 40)}…` : value))
   return `${name}: ${shown.join(', ')}${values.length > apartMax ? ` and ${countText(values.length - apartMax)} more` : ''}`
 }

@@ -5,7 +5,7 @@ import type { DecisionResponse, DecisionsResponse } from '../../../../protocols/
 import { RunbookButton, SilenceButton } from '../../alerts/alert-buttons.tsx'
 import { AlertList, AlertRow, MoreRows, summaryOf, Suppression } from '../../alerts/alert-row.tsx'
 import { fateOf, type SentAlert, type SentGroup } from '../../alerts/alerts-of-alertmanager.ts'
-import { DecisionList } from '../../alerts/decision-list.tsx'
+import { DecisionList, newestFirst } from '../../alerts/decision-list.tsx'
 import { LinkButton } from '../../design/button.tsx'
 import { classes } from '../../design/classes.ts'
 import { Summary } from '../../design/disclosure.tsx'
@@ -104,7 +104,9 @@ function OneAlert({ alert, known, reload, without }: { alert: SentAlert; known: 
           <AcknowledgeButton alert={alert} isAcknowledged={isAcknowledged} isSmall changed={reload} />
           {may('silence') && <SilenceButton labels={labels} isSmall changed={reload} />}
           <RunbookButton annotations={annotations} isSmall />
-          {source !== null && <LinkButton icon={ChartLine} label="Source" isSmall href={source} rel="noopener noreferrer" />}
+          {source !== null && (
+            <LinkButton icon={ChartLine} label="Source" data-action="source" isSmall href={source} rel="noopener noreferrer" />
+          )}
         </>
       }
     >
@@ -135,7 +137,7 @@ function DecisionsOfGroup({ group, receiver, known }: WhyProps) {
   return (
     <>
       {answer !== null && decisions.length === 0 && <p class="hint">Nothing was decided since this Alertmanager started.</p>}
-      <DecisionList decisions={decisions.toReversed()} known={known} names />
+      <DecisionList decisions={newestFirst(decisions)} known={known} names />
     </>
   )
 }

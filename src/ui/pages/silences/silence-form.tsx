@@ -138,12 +138,12 @@ export function SilenceForm({
       )}
       <Problem text={problem} />
       <DialogActions>
-        {!isReady && <span class={styles.missing}>Still missing: {missing.join(', ')}.</span>}
         <Button onClick={() => leave('')}>Cancel</Button>
         <Button type="submit" kind="primary" disabled={!isReady || isSending}>
           {spanMs === null ? 'Silence' : `Silence for ${durationText(spanMs)}`}
         </Button>
       </DialogActions>
+      {!isReady && <p class={styles.missing}>Still missing: {missing.join(', ')}.</p>}
     </form>
   )
 }
