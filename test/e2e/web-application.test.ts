@@ -279,6 +279,31 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.getByRole('link', { name: 'by kim: migration' }).first().waitFor()
   })
 
+  it('keeps the dialog of an alert open while a refresh moves its row', async () => {
+    const own = await browser.newPage()
+    let isReversed = false
+    await own.route('**/api/v2/alerts/groups*', async (route) => {
+      const groups = await (await route.fetch()).json()
+      await route.fulfill({ json: groups.map((one) => ({ ...one, alerts: isReversed ? one.alerts.toReversed() : one.alerts })) })
+    })
+    await own.clock.install()
+    await own.goto(`${alertmanager}/notifications?silenced=true`)
+    for (const row of [0, 1]) {
+      await own.getByRole('button', { name: 'Acknowledge' }).nth(row).click()
+      await own.getByRole('dialog').waitFor()
+      const first = () => own.locator('main li').first().innerText()
+      const before = await first()
+      isReversed = !isReversed
+      await until(
+        'the refresh',
+        async () => (await own.clock.fastForward(10_000), (await first()).includes('b=other') !== before.includes('b=other')),
+      )
+      expect(await own.locator('dialog:modal').count()).toBe(1)
+      await own.getByRole('button', { name: 'Cancel' }).click()
+    }
+    await own.close()
+  })
+
   it('shows values where the graph is pointed at, by mouse or keys, beside those of a time before, and expressions in order', async () => {
     await page.goto(`${server.url}/query?g0.expr=vector(%20time()%20)&g0.range_input=15m&g0.compare=1h&other=1`)
     await page.getByText('1 h ago').waitFor()

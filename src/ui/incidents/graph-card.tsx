@@ -1,7 +1,8 @@
-// The card with an alert's expression, its graph and the time picker. The code of the graph loads after the page, whose text is more urgent.
+// An alert's expression with its graph and the time picker. The code of the graph loads after the page, whose text is more urgent.
 import { ChartLine, Crosshair } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
+import { selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { Button, LinkButton } from '../design/button.tsx'
 import { Long } from '../design/labels.tsx'
 import { useLater } from '../navigation/later.ts'
@@ -10,7 +11,7 @@ import { rangeBetween, resolveRange, useTimeRange, type ResolvedRange } from '..
 import { TimePicker } from '../time/time-picker.tsx'
 import { durationOf } from '../time/times.ts'
 import { queryLink, type LabelSet } from '../text.ts'
-import styles from './incident-graph.module.css'
+import styles from './incident-graph-card.module.css'
 import { rangeAround } from './ranges.ts'
 
 const lengthMsMin = 10_000
@@ -49,7 +50,9 @@ export function GraphCard({ around, page, now, children, ...graph }: Props) {
         <Long text={graph.expr} />
       </code>
       <div class={styles.graph}>
-        <LoadBoundary>{Graph !== null && <Graph {...graph} range={resolved} now={now} zoom={zoom} />}</LoadBoundary>
+        <LoadBoundary>
+          {Graph !== null && <Graph {...graph} selector={selectorOf(graph.labels)} range={resolved} now={now} zoom={zoom} />}
+        </LoadBoundary>
       </div>
       <div class={styles.links}>
         <LinkButton icon={ChartLine} isSmall href={queryLinkAt(graph.expr, resolved, range.to === 'now')}>

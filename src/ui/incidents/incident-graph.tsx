@@ -3,7 +3,6 @@ import { useMemo, useState } from 'preact/hooks'
 import { incidentStates, type IncidentList } from '../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueryParts } from '../../../protocols/http/query-parts.ts'
-import { selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { columnsOf } from '../graphs/columns.ts'
 import { smallest } from '../graphs/extremes.ts'
 import { Plot, type Shade } from '../graphs/plot.tsx'
@@ -20,13 +19,15 @@ type Props = Readonly<{
   expr: string
   forMs: number
   labels: LabelSet
+  /** Selects the alert by these labels. */
+  selector: string
   unit: string
   range: Range
   zoom: (startMs: number, endMs: number) => void
   now: number
 }>
 
-export function IncidentGraph({ expr, forMs, labels, unit, range: wanted, zoom, now }: Props) {
+export function IncidentGraph({ expr, forMs, labels, selector, unit, range: wanted, zoom, now }: Props) {
   /** The index of the time under the pointer. */
   const [at, setAt] = useState<number | null>(null)
   const parts = useApi<QueryParts>('api/promhive/query_parts', { query: expr }).answer?.data
@@ -39,9 +40,9 @@ export function IncidentGraph({ expr, forMs, labels, unit, range: wanted, zoom, 
   const query = comparison?.text ?? expr
   const times = { ...range, step: String(stepMs / 1000) }
   const lines = useApi<SeriesData>(parts === undefined ? '' : 'api/v1/query_range', { query, limit: '1000' }, 0, times).answer
-  const filter = { 'match[]': selectorOf(labels), state: incidentStates, limit: '500' }
+  const filter = { 'match[]': selector, state: incidentStates, limit: '500' }
   const incidents = useApi<IncidentList>(incidentsApi, filter, 0, range).answer?.data.incidents
-  const shown = useMemo(() => closestTo(labels, lines?.data.result ?? []), [lines, selectorOf(labels)])
+  const shown = useMemo(() => closestTo(labels, lines?.data.result ?? []), [lines, selector])
   const data = useMemo(() => columnsOf(shown.map(({ values }) => values ?? []), startMs, endMs, stepMs), [shown, startMs, endMs]) // prettier-ignore
   const shades = useMemo(
     () =>

@@ -2,7 +2,7 @@
 import { incidentStates } from '../../../protocols/http/incidents.ts'
 import { escapedRegex, matchersText, readMatchers } from '../alerts/matchers.ts'
 import { readDuration } from '../text.ts'
-import { resolveRange, type TimeRange } from '../time/range.ts'
+import type { ResolvedRange, TimeRange } from '../time/range.ts'
 import { timeOf } from '../time/times.ts'
 
 /** Matchers, or a part of an alert's name or of its instance. Null if the text has an operator but is not a list of matchers. */
@@ -24,8 +24,7 @@ export function defaultRange(parameters: URLSearchParams): TimeRange {
   return { from: `now-${lastMs === null ? '24h' : /^\d+[smhdwy]$/.test(last) ? last : `${Math.ceil(lastMs / 1000)}s`}`, to: 'now' }
 }
 
-export function listFilter(parameters: URLSearchParams, range: TimeRange, now: number) {
-  const { startMs, endMs } = resolveRange(range, now)
+export function listFilter(parameters: URLSearchParams, range: TimeRange, { startMs, endMs }: ResolvedRange) {
   return {
     range,
     startMs: Math.max(0, startMs),

@@ -2,7 +2,7 @@
 import { nightHours } from '../../../protocols/http/incidents.ts'
 import { readTime, timeText } from '../text.ts'
 import type { Range } from './incident-text.ts'
-import { rangeBetween, type TimeRange } from '../time/range.ts'
+import type { TimeRange } from '../time/range.ts'
 
 export const rangeParameters = ({ startMs, endMs }: Range) => ({ from: new Date(startMs).toISOString(), to: new Date(endMs).toISOString() })
 
@@ -14,8 +14,8 @@ export function rangeAround(incident: Readonly<{ startMs: number; endMs: number 
   const { startMs, endMs } = incident
   const marginMs = ((endMs ?? now) - startMs) / 3
   const lastMs = (endMs ?? now) + Math.max(5 * minuteMs, marginMs)
-  const range = rangeBetween(startMs - Math.max(10 * minuteMs, marginMs), lastMs)
-  return lastMs > now ? { ...range, to: 'now' } : range
+  const firstMs = startMs - Math.max(10 * minuteMs, marginMs)
+  return { from: firstMs.toFixed(), to: lastMs > now ? 'now' : lastMs.toFixed() }
 }
 
 /** The night that ends today in the viewer's time zone. */

@@ -21,7 +21,7 @@ import { useNow } from '../server/clock.ts'
 import { hasAlertmanager, useFlags } from '../server/flags.ts'
 import { isReliable, useApiState, type LoadedApi } from '../server/load.ts'
 import { countText, roughly, timeText } from '../text.ts'
-import { rangeBetween, useTimeRange, type TimeRange } from '../time/range.ts'
+import { rangeBetween, resolveRange, useTimeRange, type TimeRange } from '../time/range.ts'
 import { TimePicker } from '../time/time-picker.tsx'
 
 const refreshMs = 30_000
@@ -53,7 +53,7 @@ export default function IncidentsPage() {
     writeRange(next)
     change({ last: '' }, true)
   }
-  const filter = listFilter(parameters, range, now)
+  const filter = listFilter(parameters, range, resolveRange(range, now))
   const { startMs, endMs } = filter
   const list = useIncidents<IncidentList>('', filter, { after: parameters.get('after') ?? '' })
   const summary = useIncidents<IncidentSummary>('/summary', filter, { timezone: zoneName() })

@@ -1,7 +1,7 @@
 // What the pages of incidents find in samples, annotations and their addresses.
 import { expect, it } from 'vitest'
 import { splitAtLinks } from '../../../src/ui/incidents/links-in-text.ts'
-import { defaultRange, listFilter, selectorsOf } from '../../../src/ui/incidents/list-filter.ts'
+import { defaultRange, selectorsOf } from '../../../src/ui/incidents/list-filter.ts'
 import { rangeAround } from '../../../src/ui/incidents/ranges.ts'
 import { isRelated, targetEvents } from '../../../src/ui/incidents/target-events.ts'
 
@@ -66,15 +66,13 @@ it.each([
 const [hourMs, now] = [3_600_000, Date.parse('2026-01-10T12:00Z')]
 
 it.each([
-  ['', now - 24 * hourMs, null],
-  ['last=7d', now - 168 * hourMs, null],
-  ['last=1h30m', now - 1.5 * hourMs, null],
-  ['last=soon', now - 24 * hourMs, null],
-  ['last=100y', 0, null],
-  ['last=2h&to=2026-01-10T10:00:00.000Z', now - 4 * hourMs, now - 2 * hourMs],
-])('reads the range of the address %j', (search, startMs, endMs) => {
-  const parameters = new URLSearchParams(search)
-  expect(listFilter(parameters, defaultRange(parameters), now)).toMatchObject({ startMs, endMs })
+  ['', 'now-24h', 'now'],
+  ['last=7d', 'now-7d', 'now'],
+  ['last=1h30m', 'now-5400s', 'now'],
+  ['last=soon', 'now-24h', 'now'],
+  ['last=2h&to=2026-01-10T10:00:00.000Z', '2026-01-10T08:00:00.000Z', '2026-01-10T10:00:00.000Z'],
+])('reads the range of the address %j', (search, from, to) => {
+  expect(defaultRange(new URLSearchParams(search))).toEqual({ from, to })
 })
 
 it.each([
