@@ -142,7 +142,7 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     await page.getByText('cannot save').waitFor()
     await click('Discard changes')
     await expect.poll(() => editor.inputValue(), { timeout: 30_000 }).toContain('/other')
-    await page.locator('a.account').click()
+    await page.getByRole('link', { name: /^both/ }).click()
     await page.getByRole('row', { name: /token both.*café/ }).waitFor()
   })
 })
