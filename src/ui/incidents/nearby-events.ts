@@ -95,7 +95,8 @@ const verbs = { pending: 'became pending', fired: 'began to fire', ended: 'was r
 
 function alertEvents(incidents: readonly ListedIncident[], subject: Subject, range: Range): NearbyEvent[] {
   const isInRange = (ms: number | null): ms is number => ms !== null && ms >= range.startMs && ms <= range.endMs
-  const beginOf = ({ firedMs, startMs }: ListedIncident): number => firedMs ?? startMs
+  // An alert that became pending within the range belongs to it, even if it fired only afterwards
+  const beginOf = ({ firedMs, startMs }: ListedIncident): number => (isInRange(firedMs) ? firedMs : startMs)
   const others = incidents.filter(({ id }) => id !== subject.id)
   const groups = Map.groupBy(others, ({ labels }) => JSON.stringify([labels['alertname'], isRelated(labels, subject.labels)]))
   return [...groups.values()].flatMap((some): NearbyEvent[] => {
@@ -131,7 +132,7 @@ function alertEvents(incidents: readonly ListedIncident[], subject: Subject, ran
       }
     }
     return [
-      ...begun.map((one) => event(one, beginOf(one), one.firedMs === null ? 'pending' : 'fired')),
+      ...begun.map((one) => event(one, beginOf(one), isInRange(one.firedMs) ? 'fired' : 'pending')),
       ...(ended.length > namesakesMax ? [] : ended.map((one) => event(one, one.endMs!, 'ended'))),
     ]
   })

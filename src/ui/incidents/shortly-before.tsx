@@ -2,20 +2,22 @@
 import type { ListedIncident } from '../../../protocols/http/incidents.ts'
 import { EventList } from './event-list.tsx'
 import { rangeBefore, useNearby } from './nearby-events.ts'
+import styles from './incident-timeline.module.css'
+import type { NearbyEvent } from './target-events.ts'
 
 export function ShortlyBefore({ incident: { id, labels, startMs }, now }: { incident: ListedIncident; now: number }) {
   const { state, answer } = useNearby({ id, labels }, [rangeBefore(startMs)], now)
   if (answer === null) return null
-  // Those of the same machine come first, and the latest of them first
-  const events = [...answer.related.toReversed(), ...answer.elsewhere.toReversed()].filter(
-    ({ atMs, level }) => atMs <= startMs || level === 'bad',
-  )
+  const latestFirst = (events: readonly NearbyEvent[]) => events.filter(({ atMs, level }) => atMs <= startMs || level === 'bad').reverse()
+  const [related, elsewhere] = [latestFirst(answer.related), latestFirst(answer.elsewhere)]
   return (
     <>
-      {events.length === 0 && state === 'current' && answer.gaps.length === 0 && (
+      {related.length + elsewhere.length === 0 && state === 'current' && answer.gaps.length === 0 && (
         <p class="quiet">No restarts, configuration changes, failed targets or other alerts in the half hour before.</p>
       )}
-      <EventList events={events} shownMax={8} />
+      <EventList events={related} shownMax={6} />
+      {elsewhere.length > 0 && <h3 class={styles.phase}>Elsewhere</h3>}
+      <EventList events={elsewhere} shownMax={4} />
       {answer.notes.length > 0 && <p class="quiet">{answer.notes.join(' ')}</p>}
     </>
   )
