@@ -1,0 +1,41 @@
+// The buttons that silence an alert and open its runbook. A wide list hides their texts, so they have labels too.
+import { BellOff, BookOpen } from 'lucide'
+import { useState } from 'preact/hooks'
+import { Button, LinkButton } from '../design/button.tsx'
+import { useLater } from '../navigation/later.ts'
+import { webLink, type LabelSet } from '../text.ts'
+
+type Props = Readonly<{ labels: LabelSet; isSmall?: boolean; /** Called when the dialog is closed. */ changed: () => void }>
+
+export function SilenceButton({ labels, isSmall, changed }: Props) {
+  // The dialog keeps the labels for which it was opened, even if those of a group change meanwhile
+  const [chosen, setChosen] = useState<LabelSet | null>(null)
+  const Dialog = useLater(chosen !== null, async () => (await import('../pages/silences/silence-dialog.tsx')).SilenceDialog)
+  return (
+    <>
+      <Button icon={BellOff} label="Silence" data-action="silence" isSmall={isSmall} onClick={() => setChosen(labels)}>
+        <span>Silence</span>
+      </Button>
+      {chosen !== null && Dialog !== null && <Dialog labels={chosen} close={() => (setChosen(null), changed())} />}
+    </>
+  )
+}
+
+export function RunbookButton({ annotations, isSmall }: Readonly<{ annotations: LabelSet; isSmall?: boolean }>) {
+  const href = webLink(annotations['runbook_url'])
+  return (
+    href !== null && (
+      <LinkButton
+        icon={BookOpen}
+        label="Runbook"
+        data-action="runbook"
+        isSmall={isSmall}
+        href={href}
+        target="_blank"
+        rel="noopener noreferrer"
+      >
+        <span>Runbook</span>
+      </LinkButton>
+    )
+  )
+}
