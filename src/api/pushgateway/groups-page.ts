@@ -1,24 +1,25 @@
 // The page with all groups, their metrics, and buttons to delete them. All pushed text is escaped.
-import { createHash } from 'node:crypto'
 import type { ApiResponse } from '../edge/envelope.ts'
 import { labelsToObject } from '../../model/labels.ts'
 import { escapeHtml } from '../edge/escape-html.ts'
+import { baseStyle, logoHtml, policyHash } from '../edge/page-design.ts'
 import { groupsScript } from './groups-script.ts'
 import { metricJson, type GroupView } from './group-json.ts'
 import type { PushedMetric, FamilyType } from '../../../protocols/exposition/families.ts'
 
 const script = groupsScript
-/** The colours of the web application. */
-const style = `:root{color-scheme:light dark;--raised:light-dark(#fff,#1c2024);--quiet:light-dark(#59626d,#a2abb5);--rule:light-dark(#d9dde1,#30363d)}
-body{font:14px/1.5 system-ui,sans-serif;max-width:75rem;margin:0 auto;padding:1rem;background:light-dark(#fbfbfa,#14171a);color:light-dark(#1d2126,#e6e9ec)}
-h1{font-size:1.25rem}h2{font-size:1rem;margin:1.5rem 0 .5rem}
-details{background:var(--raised);border:1px solid var(--rule);border-radius:7px;padding:.5rem .75rem;margin:.5rem 0;overflow-x:auto}
-summary{cursor:pointer;overflow-wrap:anywhere}.bad{color:light-dark(#b3261e,#ff9a90)}
-table{border-collapse:collapse}td,th{padding:.2rem 1.25rem .2rem 0;text-align:left;vertical-align:top;font-weight:400;overflow-wrap:anywhere}
-tr:not(:last-child)>*{border-bottom:1px solid var(--rule)}b{font-weight:600}.quiet{color:var(--quiet)}.number{text-align:right;font-variant-numeric:tabular-nums}.status td:first-child{color:var(--quiet)}code{overflow-wrap:anywhere}
-button{font:inherit;color:inherit;background:var(--raised);border:1px solid light-dark(#8a939d,#6f7984);border-radius:5px;min-height:1.8rem;padding:.1rem .6rem;margin:.4rem 0;cursor:pointer}`
-const hashOf = (text: string): string => `'sha256-${createHash('sha256').update(text).digest('base64')}'`
-const policy = `default-src 'none'; connect-src 'self'; script-src ${hashOf(script)}; style-src ${hashOf(style)}; base-uri 'none'; frame-ancestors 'none'`
+const style = `${baseStyle}
+main{max-width:75rem;margin:.5rem auto}h2{margin:1.5rem 0 .5rem;font-size:1rem}h2,b{font-weight:600}
+details,.status,main>p{margin:.5rem 0;background:var(--raised);border:1px solid var(--rule);border-radius:10px}
+details{overflow-x:auto}summary{padding:.625rem 1rem;cursor:pointer;overflow-wrap:anywhere;outline-offset:-2px}
+summary::marker{color:var(--quiet)}summary>*{margin-left:.25rem}main>p{padding:2rem 1rem;color:var(--quiet);text-align:center}
+table{width:100%;border-spacing:0}td{padding:.5rem 1rem;vertical-align:baseline;overflow-wrap:anywhere}
+details td,tr+tr>td{border-top:1px solid var(--rule)}.status td:first-child{width:40%}
+.quiet,.status td:first-child{color:var(--quiet)}.number{text-align:right;font-variant-numeric:tabular-nums}
+.bad{display:inline-block;padding:1px .5rem;background:var(--bad-ground);border-radius:1rem;color:var(--bad);font-weight:500}
+code{font:.8125rem/1.5 ui-monospace,monospace}details button{margin:0 1rem .75rem}
+button{min-height:2rem;padding:0 .625rem;background:var(--raised);border:1px solid var(--line);border-radius:6px;color:var(--bad);font:inherit;font-weight:500;cursor:pointer}`
+const policy = `default-src 'none'; connect-src 'self'; script-src ${policyHash(script)}; style-src ${policyHash(style)}; base-uri 'none'; frame-ancestors 'none'`
 
 export function groupsPage(
   groups: readonly GroupView[],
@@ -27,7 +28,7 @@ export function groupsPage(
 ): ApiResponse {
   const body = `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Pushgateway</title><style>${style}</style></head>
-<body><main><h1>Pushgateway</h1>
+<body><main><h1>${logoHtml}Pushgateway</h1>
 ${groups.length === 0 ? '<p>Nothing has been pushed yet.</p>' : groups.map((group) => groupHtml(group, externalPath)).join('\n')}
 ${groups.length > 1 ? '<button data-all>Delete all groups</button>' : ''}
 <h2>Status</h2>
@@ -52,7 +53,7 @@ function groupHtml({ labels, isLastPushGood, families }: GroupView, externalPath
       ),
     )
   const pushedMs = families.find(({ family }) => family.name === 'push_time_seconds')?.timeMs ?? 0
-  return `<details><summary><b>${escapeHtml(named)}</b> <span class="quiet">${pushedMs === 0 ? 'never pushed' : `pushed ${timeHtml(pushedMs)}`}</span>${isLastPushGood ? '' : ' <span class="bad">▲ the last push failed</span>'}</summary>
+  return `<details><summary><b>${escapeHtml(named)}</b> <span class="quiet">${pushedMs === 0 ? 'never pushed' : `pushed ${timeHtml(pushedMs)}`}</span>${isLastPushGood ? '' : ' <span class="bad">the last push failed</span>'}</summary>
 <button data-path="${escapeHtml(`${externalPath}/metrics${path}`)}">Delete this group</button>
 <table>${rows.join('')}</table></details>`
 }

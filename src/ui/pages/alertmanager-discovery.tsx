@@ -1,10 +1,15 @@
 // /alertmanager-discovery: the Alertmanagers to which alerts are sent.
+import { Megaphone } from 'lucide'
 import { useEffect } from 'preact/hooks'
 import { goTo, useAddress } from '../navigation/address.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { newAddress } from '../navigation/old-links.ts'
+import { Empty } from '../design/empty.tsx'
+import { Notice } from '../design/notice.tsx'
+import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'
+import { Table } from '../design/table.tsx'
 import { type Trouble, Troubles } from '../parts/troubles.tsx'
 import { webLink } from '../text.ts'
 import { ownAlertmanager } from '../server/where-alertmanagers-are.ts'
@@ -28,38 +33,59 @@ export default function AlertmanagersPage() {
   const active = (answer?.data.activeAlertmanagers ?? []).map(({ url }) => url.replace(/\/api\/v2\/alerts$/, ''))
   const own = ownAlertmanager(flags ?? {})
   const all = [...new Set([...(own === '' ? [] : [own]), ...active])]
+  const dropped = answer?.data.droppedAlertmanagers ?? []
   return (
     <>
-      <h1>Alertmanagers</h1>
-      {isAgent && <p class="empty">An agent evaluates no rules, so it sends no alerts.</p>}
-      {troubles.length > 0 && <Troubles all={troubles} />}
-      {link !== '' && <p class="notice">The link you followed is for an Alertmanager. Open it there:</p>}
-      {answer !== null && all.length === 0 && (
-        <p class="empty">
-          No Alertmanager receives alerts. Configure alerting.alertmanagers in prometheus.yml, or start one here with
-          --alertmanager.config.file.
-        </p>
+      <PageHeader title="Alertmanagers" about="Where this server sends its alerts." />
+      {isAgent && (
+        <Empty icon={Megaphone} title="An agent sends no alerts.">
+          It evaluates no rules.
+        </Empty>
       )}
-      <ul class="cards">
-        {all.map((url) => (
-          <li key={url}>
-            <State of="good">{url === own ? 'inside this server' : 'active'}</State>
-            {webLink(url) === null ? (
-              <code class="name">{url}</code>
-            ) : (
-              <a class="name" href={`${url}/${link}`} rel="noopener noreferrer">
-                {url}
-              </a>
-            )}
-          </li>
-        ))}
-        {answer?.data.droppedAlertmanagers.map(({ url }) => (
-          <li key={url}>
-            <State of="off">dropped</State>
-            <code class="name">{url}</code>
-          </li>
-        ))}
-      </ul>
+      <Troubles all={troubles} />
+      {link !== '' && <Notice kind="info">The link you followed is for an Alertmanager. Open it there:</Notice>}
+      {answer !== null && all.length === 0 && (
+        <Empty icon={Megaphone} title="No Alertmanager receives alerts.">
+          Configure <code>alerting.alertmanagers</code> in prometheus.yml, or start the embedded one with{' '}
+          <code>--alertmanager.config.file</code>.
+        </Empty>
+      )}
+      {all.length + dropped.length > 0 && (
+        <Table columns={['Endpoint', 'Source', 'State']}>
+          {all.map((url) => (
+            <tr key={url}>
+              <td class="name">
+                {webLink(url) === null ? (
+                  <code>{url}</code>
+                ) : (
+                  <a href={`${url}/${link}`} rel="noopener noreferrer">
+                    <code>{url}</code>
+                  </a>
+                )}
+              </td>
+              <td>{url === own ? 'embedded in this server' : 'discovered'}</td>
+              <td>
+                <State of="good" isBadge>
+                  active
+                </State>
+              </td>
+            </tr>
+          ))}
+          {dropped.map(({ url }) => (
+            <tr key={url}>
+              <td class="name">
+                <code>{url}</code>
+              </td>
+              <td>discovered</td>
+              <td>
+                <State of="off" isBadge>
+                  dropped
+                </State>
+              </td>
+            </tr>
+          ))}
+        </Table>
+      )}
     </>
   )
 }

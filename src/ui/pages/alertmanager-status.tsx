@@ -1,8 +1,14 @@
 // /status of an Alertmanager: its version, its peers and its configuration.
 import { isTenant } from '../server/caller.ts'
 import { useApi } from '../server/load.ts'
+import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'
-import { agoText } from '../text.ts'
+import { Table } from '../design/table.tsx'
+import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
+import { CopyButton } from '../parts/source-code.tsx'
+import { nowMs } from '../server/clock.ts'
+import { roughly, timeText } from '../text.ts'
+import { ConfigView } from './status/config-view.tsx'
 
 type Status = Readonly<{
   cluster: Readonly<{ name?: string; status: string; peers: readonly Readonly<{ name: string; address: string }>[] }>
@@ -13,37 +19,52 @@ type Status = Readonly<{
 
 export default function AlertmanagerStatusPage() {
   const { answer } = useApi<Status>('api/v2/status', {}, 10_000)
-  const status = answer?.data
+  if (answer === null) return <PageHeader title="Status" />
+  const { cluster, config, uptime, versionInfo } = answer.data
+  const isStandalone = cluster.status === 'disabled'
   return (
     <>
-      <h1>Status</h1>
-      {status !== undefined && (
-        <>
-          <p>
-            Started {agoText(status.uptime)}. Speaks the API of Alertmanager {status.versionInfo['version']};{' '}
-            {status.versionInfo['buildUser']}.
-          </p>
+      <PageHeader title="Status" />
+      <KeyFigures>
+        <KeyFigure name="Uptime" value={roughly(Math.max(0, nowMs() - Date.parse(uptime)))}>
+          since {timeText(Date.parse(uptime))}
+        </KeyFigure>
+        <KeyFigure
+          name="Cluster"
+          value={isStandalone ? 'Standalone' : cluster.peers.length}
+          suffix={isStandalone ? undefined : cluster.peers.length === 1 ? 'member' : 'members'}
+        >
+          {isStandalone ? 'Clustering is disabled' : <State of={cluster.status === 'ready' ? 'good' : 'waiting'}>{cluster.status}</State>}
+        </KeyFigure>
+        <KeyFigure name="Version" value={versionInfo['buildUser']}>
+          compatible with Alertmanager {versionInfo['version']}
+        </KeyFigure>
+      </KeyFigures>
+      {cluster.peers.length > 0 && (
+        <section>
           <h2>Peers</h2>
-          <p>
-            <State of={status.cluster.status === 'ready' ? 'good' : status.cluster.status === 'disabled' ? 'off' : 'waiting'}>
-              {status.cluster.status === 'disabled'
-                ? 'It works alone.'
-                : `${status.cluster.status}, with ${status.cluster.peers.length} members`}
-            </State>
-          </p>
-          <table class="facts">
-            <tbody>
-              {status.cluster.peers.map(({ name, address }) => (
-                <tr key={name}>
-                  <th>{name === status.cluster.name ? `${name} (this one)` : name}</th>
-                  <td>{address}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-          {!isTenant && <h2>Configuration</h2>}
-          {!isTenant && <pre class="box">{status.config.original}</pre>}
-        </>
+          <Table columns={['Name', 'Address']}>
+            {cluster.peers.map(({ name, address }) => (
+              <tr key={name} class="name">
+                <td>
+                  {name} {name === cluster.name && <span class="quiet">(this one)</span>}
+                </td>
+                <td>
+                  <code>{address}</code>
+                </td>
+              </tr>
+            ))}
+          </Table>
+        </section>
+      )}
+      {!isTenant && (
+        <section>
+          <div class="bar">
+            <h2>Configuration</h2>
+            <CopyButton text={config.original} label="Copy the configuration" />
+          </div>
+          <ConfigView yaml={config.original} />
+        </section>
       )}
     </>
   )

@@ -1,15 +1,17 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are behind the log.
-import { natsFullText, type ClusterNodeStatus, type ClusterStatus, type ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
-import { largest } from '../graphs/extremes.ts'
+import { Hexagon } from 'lucide'
+import { natsFullText, type ClusterStatus, type ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
+import { Empty } from '../design/empty.tsx'
+import { Notice, Problem } from '../design/notice.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import { State } from '../design/state.tsx'
+import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
+import { ShareBar } from '../parts/share-bar.tsx'
 import { isHive, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { Table } from '../design/table.tsx'
-import { Problem } from '../design/notice.tsx'
-import { State } from '../design/state.tsx'
-import { bytesText, countText, durationText, sentence } from '../text.ts'
-
-/** A smaller number of waiting records is normal. */
-const behindMin = 50
+import { sentence } from '../text.ts'
+import { isDown, lagText, shardHealth } from './cluster/hive-health.ts'
+import { Moves, Nodes, Shards } from './cluster/hive-parts.tsx'
 
 export default function ClusterPage() {
   const flags = useFlags()
@@ -18,166 +20,77 @@ export default function ClusterPage() {
   if (answer === null) {
     return (
       <>
-        <h1>Hive</h1>
-        {flags !== null && !isHive(flags) && <p class="empty">This server is alone. With --cluster.nats several of them are a hive.</p>}
+        <PageHeader title="Hive" />
+        {flags !== null && !isHive(flags) && (
+          <Empty icon={Hexagon} title="This server is not part of a hive.">
+            Start several servers with <code>--cluster.nats</code>, and they share their work and replicate their samples.
+          </Empty>
+        )}
       </>
     )
   }
   const status = answer.data
-  const silent = status.nodes.filter((node) => node.state !== 'left' && !node.alive)
-  const heard = status.shards.map(({ ready }) => ready.filter((name) => !silent.some((node) => node.name === name)).length)
-  const short = heard.filter((count) => count < status.copies).length
-  const lost = heard.filter((count) => count === 0).length
+  const members = status.nodes.filter(({ state }) => state !== 'left')
+  const down = members.filter(isDown)
+  const shards = shardHealth(status, replicas)
+  const count = (state: string): number => shards.filter((shard) => shard.state === state).length
+  const [lost, short, damaged, healthy] = [count('unavailable'), count('short'), count('damaged'), count('healthy')]
+  const isDegraded = down.length > 0 || healthy < shards.length
+  const liveReplicas = replicas.filter(({ node }) => members.some(({ number, alive }) => number === node && alive))
   return (
     <>
-      <div class="bar">
-        <h1>Hive</h1>
-        <span class="quiet">
-          {status.hive}, as seen by {status.node}
-        </span>
-      </div>
+      <PageHeader
+        title="Hive"
+        about={`${status.hive}, as seen by ${status.node}`}
+        aside={
+          !status.cutOff && (
+            <State of={isDegraded ? 'bad' : status.settled ? 'good' : 'waiting'} isBadge>
+              {isDegraded ? 'Degraded' : status.settled ? 'Healthy' : 'Rebalancing'}
+            </State>
+          )
+        }
+      />
       {status.natsFull !== null && <Problem text={natsFullText(status.natsFull)} />}
-      {status.cutOff && <Problem text="This node has no contact to the others: its data may be outdated." />}
-      <p>
-        <State of={silent.length > 0 || short > 0 ? 'bad' : status.settled ? 'good' : 'waiting'}>
-          {silent.length > 0
-            ? `No response from ${silent.map(({ name }) => name).join(', ')}.`
-            : !status.settled
-              ? 'The hive has not settled.'
-              : short > 0
-                ? 'Replicas are missing.'
-                : 'Every shard has all its replicas.'}
-        </State>{' '}
-        {lost > 0 && <State of="bad">{`${lost} shards have no live replica: queries miss their series. `}</State>}
-        {short > lost && `${short - lost} of ${status.shards.length} shards have fewer than ${status.copies} live replicas. `}
-        {short === 0 && `${status.shards.length} shards, replication factor ${status.copies}.`}
-      </p>
-      {!status.settled && (
-        <ul class="name">
-          {status.underWay.map((text) => (
-            <li key={text}>{text}</li>
-          ))}
-        </ul>
-      )}
-      {status.shardsWanted > status.shards.length && (
-        <p>
-          <progress aria-label="Progress of the split" value={status.shards.length} max={status.shardsWanted} /> Splitting:{' '}
-          {status.shards.length} of {status.shardsWanted} shards exist.
-        </p>
+      {status.cutOff && <Problem text="This node is partitioned from the others: its data may be outdated." />}
+      {down.length + lost + short > 0 && (
+        <Notice kind={down.length + lost > 0 ? 'bad' : 'warning'}>
+          <b>{down.length > 0 ? `No response from ${down.map(({ name }) => name).join(', ')}.` : 'Replicas are missing.'}</b>{' '}
+          {lost > 0 && `${lost === 1 ? '1 shard has' : `${lost} shards have`} no live replica, so query results are incomplete. `}
+          {short > 0 && `${short} of ${shards.length} shards ${short === 1 ? 'has' : 'have'} fewer than ${status.copies} live replicas.`}
+        </Notice>
       )}
       {status.warnings?.map((text) => (
-        <p key={text} class="notice name">
-          <State of="warning">Warning:</State> {sentence(text)}
-        </p>
+        <Notice key={text}>Warning: {sentence(text)}</Notice>
       ))}
-      <Nodes nodes={status.nodes} copies={replicas} />
-      <Moves status={status} copies={replicas} />
-      <h2>Shards</h2>
-      <Shards status={status} copies={replicas} />
+      <KeyFigures>
+        <KeyFigure name="Nodes up" value={members.length - down.length} suffix={`of ${members.length}`}>
+          <ShareBar
+            shares={[
+              ['good', members.length - down.length],
+              ['bad', down.length],
+            ]}
+          />
+        </KeyFigure>
+        <KeyFigure name="Healthy shards" value={healthy} suffix={`of ${shards.length}`}>
+          <ShareBar
+            shares={[
+              ['good', healthy],
+              ['warning', short],
+              ['bad', lost + damaged],
+            ]}
+          />
+        </KeyFigure>
+        <KeyFigure name="Replication factor" value={status.copies} />
+        <KeyFigure name="Largest lag" value={lagText(liveReplicas)} />
+        {status.shardsWanted > shards.length && (
+          <KeyFigure name="Splitting shards" value={shards.length} suffix={`of ${status.shardsWanted}`}>
+            <ShareBar shares={[['plain', shards.length]]} total={status.shardsWanted} />
+          </KeyFigure>
+        )}
+      </KeyFigures>
+      <Nodes status={status} replicas={replicas} />
+      <Moves status={status} replicas={replicas} />
+      <Shards all={shards} replicationFactor={status.copies} />
     </>
-  )
-}
-
-function Nodes({ nodes, copies: replicas }: { nodes: readonly ClusterNodeStatus[]; copies: readonly ReplicaStatus[] }) {
-  return (
-    <Table columns={['Node', 'State', '#Shards', '#Behind the log', '#Share of the work', 'Zone', 'Address']}>
-      {nodes.map((node) => (
-        <tr key={node.number}>
-          <td>
-            <b>{node.name}</b>
-          </td>
-          <td>
-            <State of={node.state === 'left' ? 'off' : !node.alive ? 'bad' : node.state === 'draining' ? 'waiting' : 'good'}>
-              {node.state === 'left' || node.alive ? node.state : `unresponsive for ${durationText(node.silentSeconds * 1000)}`}
-            </State>
-          </td>
-          <td class="number">
-            {node.shards}
-            {node.copying > 0 && ` + ${node.copying}`}
-          </td>
-          <td class="number">
-            {node.state === 'left' || !node.alive ? '–' : behindText(replicas.filter((copy) => copy.node === node.number))}
-          </td>
-          <td class="number">{node.workPercent} %</td>
-          <td>{node.zone || '–'}</td>
-          <td>{node.address}</td>
-        </tr>
-      ))}
-    </Table>
-  )
-}
-
-function behindText(replicas: readonly ReplicaStatus[]): string {
-  if (replicas.length === 0) return '–'
-  const most = Math.max(0, largest(replicas.map(({ behind }) => behind)))
-  return most < behindMin ? 'in sync' : `${countText(most)} records`
-}
-
-function Moves({ status, copies: replicas }: { status: ClusterStatus; copies: readonly ReplicaStatus[] }) {
-  const numberOf = new Map(status.nodes.map(({ name, number }) => [name, number]))
-  const moves = status.shards.flatMap(({ copying, ready }, shard) => copying.map((node) => ({ shard, node, from: ready })))
-  if (moves.length === 0) return null
-  return (
-    <>
-      <h2>On their way</h2>
-      <ol class="story">
-        {moves.map(({ shard, node, from }) => {
-          const copy = replicas.find((one) => one.shard === shard && one.node === numberOf.get(node))
-          return (
-            <li key={`${shard} ${node}`}>
-              <span>shard {shard}</span>
-              <span>
-                {from[0] ?? 'nobody'} → <b>{node}</b>
-              </span>
-              {copy !== undefined && copy.bytesAll > 0 ? (
-                <label>
-                  <progress value={copy.bytesFetched} max={copy.bytesAll} /> {bytesText(copy.bytesFetched)} of {bytesText(copy.bytesAll)}
-                </label>
-              ) : copy !== undefined && copy.behind > 0 ? (
-                <span>follows the log, {countText(copy.behind)} records to go</span>
-              ) : (
-                <span class="quiet">being made</span>
-              )}
-            </li>
-          )
-        })}
-      </ol>
-    </>
-  )
-}
-
-/** A table with a column for each node, which shows the distribution of replicas. */
-function Shards({ status, copies: replicas }: { status: ClusterStatus; copies: readonly ReplicaStatus[] }) {
-  const nodes = status.nodes.filter(({ state }) => state !== 'left')
-  return (
-    <Table columns={['#Shard', ...nodes.map(({ name }) => name)]}>
-      {status.shards.map(({ ready, copying }, shard) => (
-        <tr key={shard}>
-          <th class="number">{shard}</th>
-          {nodes.map(({ name, number, alive }) => {
-            const replica = replicas.find((copy) => copy.shard === shard && copy.node === number)
-            const behind = replica?.behind ?? 0
-            return (
-              <td key={name}>
-                {ready.includes(name) && !alive ? (
-                  <State of="bad">unresponsive</State>
-                ) : replica?.isDamaged === true ? (
-                  <State of="bad">needs a repair</State>
-                ) : ready.includes(name) ? (
-                  <State of={replica === undefined ? 'off' : behind < behindMin ? 'good' : 'waiting'}>
-                    replica
-                    {behind >= behindMin && `, ${behind} behind`}
-                  </State>
-                ) : copying.includes(name) ? (
-                  <State of="waiting">copying</State>
-                ) : (
-                  ''
-                )}
-              </td>
-            )
-          })}
-        </tr>
-      ))}
-    </Table>
   )
 }

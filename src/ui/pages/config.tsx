@@ -1,12 +1,17 @@
 // /config: the current configuration.
+import { PageHeader } from '../design/page-header.tsx'
+import { CopyButton } from '../parts/source-code.tsx'
 import { useApi } from '../server/load.ts'
+import { ConfigView } from './status/config-view.tsx'
 
 export default function ConfigPage() {
-  const { answer } = useApi<Readonly<{ yaml: string }>>('api/v1/status/config')
+  const yaml = useApi<Readonly<{ yaml: string }>>('api/v1/status/config').answer?.data.yaml
   return (
     <>
-      <h1>Configuration</h1>
-      {answer !== null && <pre class="box">{answer.data.yaml}</pre>}
+      <PageHeader title="Configuration" about="The configuration in use, with its defaults filled in and its secrets hidden.">
+        {yaml !== undefined && <CopyButton text={yaml} />}
+      </PageHeader>
+      {yaml !== undefined && <ConfigView yaml={yaml} />}
     </>
   )
 }

@@ -1,28 +1,64 @@
-// /flags: the flags of this server.
+// /flags: the flags of this server. Those that differ from their defaults come first.
+import { SearchX } from 'lucide'
+import { Filter } from '../design/choices.tsx'
+import { Empty } from '../design/empty.tsx'
+import { MetricName } from '../design/labels.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import { Table } from '../design/table.tsx'
 import { useParameter } from '../navigation/address.ts'
 import { useApi } from '../server/load.ts'
-import { Filter } from '../design/choices.tsx'
 import { matches } from '../text.ts'
-import { Facts } from '../design/table.tsx'
+import styles from './status/flags.module.css'
+
+type Values = Readonly<Record<string, string>>
+type Flag = readonly [name: string, value: string]
 
 export default function FlagsPage() {
-  const { answer } = useApi<Readonly<Record<string, string>>>('api/v1/status/flags')
+  const { answer } = useApi<Values>('api/v1/status/flags')
   const [search, setSearch] = useParameter('search')
-  const defaults = useApi<Readonly<Record<string, string>>>('api/promhive/flag_defaults').answer?.data
-  const rows = Object.entries(answer?.data ?? {}).filter((pair) => matches(search, pair.join(' ')))
-  const isChosen = ([name, value]: readonly [string, string]): boolean => defaults !== undefined && defaults[name] !== value
-  const chosen = rows.filter(isChosen)
+  const defaults = useApi<Values>('api/promhive/flag_defaults').answer?.data
+  const rows = Object.entries(answer?.data ?? {}).filter((pair) => matches(search, `--${pair.join(' ')}`))
+  const isChanged = ([name, value]: Flag): boolean => defaults !== undefined && defaults[name] !== value
   return (
     <>
+      <PageHeader title="Flags" />
       <div class="bar">
-        <h1>Flags</h1>
-        <Filter value={search} set={setSearch} what="flags" />
+        <Filter value={search} set={setSearch} what="flags" placeholder="Filter by name or value" isWide />
       </div>
-      {answer !== null && rows.length === 0 && <p class="empty">No flag has all these words.</p>}
-      {chosen.length > 0 && <h2>Chosen for this server</h2>}
-      <Facts rows={chosen.map(([name, value]) => [`--${name}`, value])} />
-      {chosen.length > 0 && chosen.length < rows.length && <h2>As they come</h2>}
-      <Facts rows={rows.filter((pair) => !isChosen(pair)).map(([name, value]) => [`--${name}`, value])} />
+      {answer !== null && rows.length === 0 && <Empty icon={SearchX} title="No flag matches the filter." />}
+      <FlagTable title="Changed from the default" rows={rows.filter(isChanged)} defaults={defaults} />
+      <FlagTable title={defaults === undefined ? 'All flags' : 'Defaults'} rows={rows.filter((flag) => !isChanged(flag))} />
     </>
   )
 }
+
+const FlagTable = ({ title, rows, defaults }: Readonly<{ title: string; rows: readonly Flag[]; defaults?: Values | undefined }>) =>
+  rows.length > 0 && (
+    <section>
+      <h2>
+        {title} <span class="quiet">{rows.length}</span>
+      </h2>
+      <Table class={styles.flags} columns={defaults === undefined ? ['Flag', 'Value'] : ['Flag', 'Value', 'Default']}>
+        {rows.map(([name, value]) => (
+          <tr key={name}>
+            <td>
+              <code>
+                --
+                <MetricName name={name} />
+              </code>
+            </td>
+            <td>
+              <Value text={value} />
+            </td>
+            {defaults !== undefined && (
+              <td class="quiet">
+                <Value text={defaults[name] ?? ''} />
+              </td>
+            )}
+          </tr>
+        ))}
+      </Table>
+    </section>
+  )
+
+const Value = ({ text }: { text: string }) => (text === '' ? <span class="quiet">–</span> : <code>{text}</code>)

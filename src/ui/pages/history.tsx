@@ -1,14 +1,21 @@
 // /history: each server's blocks in the bucket, with time ranges and resolutions, waiting uploads, and problems.
+import { Archive } from 'lucide'
 import type { HistoryGroup, HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import { hasHistory, isHive, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { Table } from '../design/table.tsx'
 import { Labels } from '../design/labels.tsx'
+import { Empty } from '../design/empty.tsx'
 import { Problem } from '../design/notice.tsx'
+import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'
+import { largest, smallest } from '../graphs/extremes.ts'
+import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
 import { agoText, bytesText, countText, durationText, timeText } from '../text.ts'
+import styles from './storage/bucket-history.module.css'
 
-const gapsMax = 5
+/** The numbers of gaps that are listed, and that are drawn. */
+const [gapsMax, drawnGapsMax] = [5, 200]
 const problemsMax = 100
 
 export default function HistoryPage() {
@@ -17,78 +24,90 @@ export default function HistoryPage() {
   if (answer === null)
     return (
       <>
-        <h1>History</h1>
+        <PageHeader title="History" />
         {flags !== null && !hasHistory(flags) && (
-          <p class="empty">This server has no bucket. With --objstore.config-file it keeps years of samples in one.</p>
+          <Empty icon={Archive} title="This server has no bucket.">
+            With <code>--objstore.config-file</code> it keeps years of samples in object storage.
+          </Empty>
         )}
       </>
     )
   const { bucket, listedMs, uploadedUntilMs, groups, waiting, partialBlocks, problems } = answer.data
   const oldest = waiting[0]
   const own = isHive(flags) ? 'this hive' : 'this server'
+  const sum = (of: (group: HistoryGroup) => number): number => groups.reduce((all, group) => all + of(group), 0)
   return (
     <>
-      <div class="bar">
-        <h1>History</h1>
-        <span class="quiet">
-          {bucket}, {listedMs === null ? 'not listed yet' : `listed ${agoText(listedMs)}`}
-        </span>
-      </div>
-      <p>
-        <State of={uploadedUntilMs === null || oldest !== undefined ? 'waiting' : 'good'}>
-          {uploadedUntilMs === null
-            ? `Nothing of ${own} is in the bucket yet.`
-            : `The samples of ${own} are in the bucket up to ${timeText(uploadedUntilMs)}.`}
-        </State>{' '}
-        {oldest === undefined
-          ? 'No block waits to be uploaded.'
-          : `${waiting.length === 1 ? 'One block waits' : `${waiting.length} blocks wait`} to be uploaded, the oldest from ${timeText(oldest.startMs)}.`}{' '}
-        {partialBlocks > 0 &&
-          `${partialBlocks === 1 ? 'One block is' : `${countText(partialBlocks)} blocks are`} half uploaded, and not read until whole.`}
-      </p>
+      <PageHeader title="History" about={`${bucket}, ${listedMs === null ? 'not listed yet' : `listed ${agoText(listedMs)}`}`} />
+      <KeyFigures>
+        <KeyFigure name="Uploaded up to" value={uploadedUntilMs === null ? '–' : agoText(uploadedUntilMs)}>
+          {uploadedUntilMs === null ? <State of="waiting">nothing of {own} is uploaded yet</State> : timeText(uploadedUntilMs)}
+        </KeyFigure>
+        <KeyFigure name="Blocks to upload" value={countText(waiting.length)}>
+          {oldest !== undefined && <State of="waiting">the oldest from {timeText(oldest.startMs)}</State>}
+        </KeyFigure>
+        <KeyFigure name="Blocks in the bucket" value={listedMs === null ? '–' : countText(sum(({ blocks }) => blocks))}>
+          {partialBlocks > 0 && `and ${countText(partialBlocks)} incomplete, which queries skip`}
+        </KeyFigure>
+        <KeyFigure name="Size" value={listedMs === null ? '–' : bytesText(sum(({ bytes }) => bytes))} />
+      </KeyFigures>
       {problems.length > 0 && (
-        <>
-          <h2>What is wrong</h2>
+        <section>
+          <h2>Problems</h2>
           {problems.slice(0, problemsMax).map((text) => (
             <Problem key={text} text={text} />
           ))}
           {problems.length > problemsMax && <p class="hint">And {countText(problems.length - problemsMax)} more.</p>}
-        </>
+        </section>
       )}
       {groups.length > 0 && <Groups groups={groups} own={own} />}
-      {listedMs !== null && groups.length === 0 && <p class="empty">The bucket has no blocks.</p>}
+      {listedMs !== null && groups.length === 0 && <Empty icon={Archive} title="The bucket has no blocks." />}
     </>
   )
 }
 
 function Groups({ groups, own }: { groups: readonly HistoryGroup[]; own: string }) {
+  // All bars share one time axis
+  const firstMs = smallest(groups.map(({ startMs }) => startMs))
+  const lengthMs = largest(groups.map(({ endMs }) => endMs)) - firstMs
+  const position = ({ startMs, endMs }: HistoryGroup['gaps'][number]) => ({
+    left: `${(100 * (startMs - firstMs)) / lengthMs}%`,
+    width: `${(100 * (endMs - startMs)) / lengthMs}%`,
+  })
   return (
-    <Table columns={['Server', 'Resolution', 'From', 'To', 'Missing in between', '#Blocks', '#Size']}>
-      {groups.map(({ labels, isOwn, resolutionMs, startMs, endMs, gaps, blocks, bytes }) => (
-        <tr key={`${JSON.stringify(labels)} ${resolutionMs}`}>
-          <td>
-            {isOwn && (
-              <div>
-                <b>{own}</b>
+    <section>
+      <h2>Blocks by server and resolution</h2>
+      <Table columns={['Server', 'Resolution', 'Time range', '#Blocks', '#Size']}>
+        {groups.map(({ labels, isOwn, resolutionMs, startMs, endMs, gaps, blocks, bytes }) => (
+          <tr key={`${JSON.stringify(labels)} ${resolutionMs}`}>
+            <td>
+              {isOwn && <b>{own}</b>} <Labels labels={labels} />
+            </td>
+            <td>{resolutionMs === 0 ? 'raw' : durationText(resolutionMs)}</td>
+            <td class={styles.range}>
+              <div class={styles.coverage} aria-hidden="true">
+                <i style={position({ startMs, endMs })} />
+                {gaps.slice(0, drawnGapsMax).map((gap) => (
+                  <i key={gap.startMs} data-gap style={position(gap)} />
+                ))}
               </div>
-            )}
-            <Labels labels={labels} />
-          </td>
-          <td>{resolutionMs === 0 ? 'as scraped' : durationText(resolutionMs)}</td>
-          <td>{timeText(startMs)}</td>
-          <td>{timeText(endMs)}</td>
-          <td>
-            {gaps.slice(0, gapsMax).map((gap) => (
-              <div key={gap.startMs}>
-                {durationText(gap.endMs - gap.startMs)} from {timeText(gap.startMs)}
+              <div class="quiet">
+                {timeText(startMs)} to {timeText(endMs)}
               </div>
-            ))}
-            {gaps.length === 0 ? '–' : gaps.length > gapsMax && `and ${countText(gaps.length - gapsMax)} more`}
-          </td>
-          <td class="number">{countText(blocks)}</td>
-          <td class="number">{bytesText(bytes)}</td>
-        </tr>
-      ))}
-    </Table>
+              {gaps.slice(0, gapsMax).map((gap) => (
+                <div key={gap.startMs}>
+                  <State of="warning">
+                    Gap of {durationText(gap.endMs - gap.startMs)} from {timeText(gap.startMs)}
+                  </State>
+                </div>
+              ))}
+              {gaps.length > gapsMax && `and ${countText(gaps.length - gapsMax)} more`}
+            </td>
+            <td class="number">{countText(blocks)}</td>
+            <td class="number">{bytesText(bytes)}</td>
+          </tr>
+        ))}
+      </Table>
+    </section>
   )
 }

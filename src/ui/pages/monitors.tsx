@@ -1,11 +1,17 @@
 // /monitors: the state of prometheus-operator's resources. Rejected ones come first, with the reason.
+import { ScanEye, SearchX } from 'lucide'
 import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
 import { useChoices, useParameter } from '../navigation/address.ts'
 import { useApi } from '../server/load.ts'
 import { Chips, Filter } from '../design/choices.tsx'
 import { matches, countText } from '../text.ts'
 import { Problem } from '../design/notice.tsx'
+import { Empty } from '../design/empty.tsx'
+import { List } from '../design/list.tsx'
+import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'
+import { useFirst } from '../parts/fold-card.tsx'
+import styles from './targets/monitors.module.css'
 
 type Resource = MonitorsStatus['resources'][number]
 const states = {
@@ -20,22 +26,21 @@ const states = {
 const shownState = ({ state, scrapePools, targets }: Resource): keyof typeof states =>
   state === 'used' && scrapePools.length > 0 && targets === 0 ? 'idle' : state
 
-const shownMax = 500
-
 export default function MonitorsPage() {
   const [search, setSearch] = useParameter('search')
   const [chosen, choose] = useChoices('state')
   const { answer } = useApi<MonitorsStatus>('api/promhive/monitors', {}, 10_000)
   const { problems, resources } = answer?.data ?? { problems: [], resources: [] }
-  const shown = resources.filter(
+  const found = resources.filter(
     (resource) =>
       (chosen.length === 0 || chosen.includes(shownState(resource))) &&
       matches(search, `${resource.kind} ${resource.namespace}/${resource.name} ${resource.reason}`),
   )
+  const [shown, more] = useFirst(found, 200, 500)
   return (
     <>
+      <PageHeader title="Monitors" about="The resources of prometheus-operator in this Kubernetes cluster." />
       <div class="bar">
-        <h1>Monitors</h1>
         <Filter value={search} set={setSearch} what="resources" />
         <Chips
           chips={Object.entries(states).map(([value, { name }]) => ({
@@ -54,21 +59,18 @@ export default function MonitorsPage() {
           text={`Cannot read ${kind} resources${namespace === '' ? '' : ` in ${namespace}`}: ${message}`}
         />
       ))}
-      {answer !== null && shown.length === 0 && (
-        <p class="empty">
-          {resources.length > 0
-            ? 'No resource matches the filter.'
-            : 'No ServiceMonitor, PodMonitor, Probe, ScrapeConfig or PrometheusRule was found.'}
-        </p>
+      {answer !== null && resources.length === 0 && (
+        <Empty icon={ScanEye} title="There are no monitors.">
+          No ServiceMonitor, PodMonitor, Probe, ScrapeConfig or PrometheusRule was found.
+        </Empty>
       )}
-      {shown.length > 0 && (
-        <ul class="alerts resources">
-          {shown.slice(0, shownMax).map((resource) => (
-            <Row key={`${resource.kind} ${resource.namespace}/${resource.name}`} of={resource} />
-          ))}
-        </ul>
-      )}
-      {shown.length > shownMax && <p class="hint">{countText(shown.length - shownMax)} more: filter to see them.</p>}
+      {resources.length > 0 && found.length === 0 && <Empty icon={SearchX} title="No resource matches the filter." />}
+      <List class={styles.resources}>
+        {shown.map((resource) => (
+          <Row key={`${resource.kind} ${resource.namespace}/${resource.name}`} of={resource} />
+        ))}
+      </List>
+      {more !== null && <p>{more}</p>}
     </>
   )
 }
@@ -77,21 +79,29 @@ function Row({ of }: { of: Resource }) {
   const { kind, namespace, name, reason, scrapePools, targets, ruleGroups } = of
   const state = shownState(of)
   return (
-    <li class={state}>
-      <State of={states[state].shape}>{states[state].name}</State>
+    <li data-state={states[state].shape}>
+      <span>
+        <State of={states[state].shape} isBadge>
+          {states[state].name}
+        </State>
+      </span>
       <div class="name">
         <b>{name}</b>
         <div class="small quiet">
           {kind} in {namespace}
         </div>
       </div>
-      <div class="name">
-        {reason}
-        {targets > 0 && `${countText(targets)} ${targets === 1 ? 'target' : 'targets'}`}
-        {scrapePools.map((pool) => (
-          <div key={pool}>
-            <a href={`targets?${new URLSearchParams({ pool }).toString()}`}>{pool}</a>
+      <div class={styles.result}>
+        {reason !== '' && <div>{reason}</div>}
+        {targets > 0 && (
+          <div>
+            {countText(targets)} {targets === 1 ? 'target' : 'targets'}
           </div>
+        )}
+        {scrapePools.map((pool) => (
+          <a key={pool} href={`targets?${new URLSearchParams({ pool }).toString()}`}>
+            {pool}
+          </a>
         ))}
         {ruleGroups > 0 && (
           <a href={`rules?${new URLSearchParams({ search: `prometheusRule/${namespace}/${name}` }).toString()}`}>

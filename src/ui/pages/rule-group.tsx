@@ -1,4 +1,5 @@
 // /rule-group?tenant=…&namespace=…&name=…: edits a saved rule group as YAML. Without `name`, it creates one.
+import { Trash2 } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import type { VersionData } from '../../../protocols/http/dashboard-edits.ts'
 import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
@@ -6,11 +7,15 @@ import { goTo, useAddress } from '../navigation/address.ts'
 import { callApi } from '../server/api.ts'
 import { draft, keepDraft, useForm } from '../browser/drafts.ts'
 import { Button } from '../design/button.tsx'
+import { List } from '../design/list.tsx'
 import { Problem } from '../design/notice.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import { State } from '../design/state.tsx'
 import { Sure } from '../parts/sure.tsx'
 import { firstTenant, TenantChoice } from '../parts/tenant-choice.tsx'
 import { timeText } from '../text.ts'
 import { defaultNamespace, deleteGroup, groupLink, saveGroup, textOf, versionsOf, type GroupAddress } from './rules/requests.ts'
+import styles from './rules/rule-group.module.css'
 import { useChange } from './rules/use-change.ts'
 import { SwitchedOff } from '../parts/switched-off.tsx'
 
@@ -51,65 +56,103 @@ function Editor({ opened }: { opened: GroupAddress }) {
   }
   const reload = (): void => run(async () => setSaved(await load(opened)))
   useEffect(reload, [])
-  if (saved === null) return <Problem text={problem} waits />
+  const isNew = opened.name === ''
+  const header = { title: isNew ? 'New rule group' : `Rule group ${opened.name}`, parent: { link: 'rules', name: 'Rules' } }
+  if (saved === null)
+    return (
+      <>
+        <PageHeader {...header} />
+        <Problem text={problem} waits />
+      </>
+    )
 
   const { text, version } = edited ?? saved
   const finish = (change: Promise<unknown>): void => run(() => change.then(() => (edit(null), goTo('rules'))))
   const restore = (earlier: string): void => run(async () => edit({ text: await textOf(opened, earlier), version: saved.version }))
-  const isNew = opened.name === ''
   return (
-    <form class="form" onSubmit={(event) => (event.preventDefault(), finish(saveGroup(address, text, version)))}>
-      <h1 class="name">{isNew ? 'New rule group' : `Rule group ${opened.name}`}</h1>
+    <>
+      <PageHeader {...header}>
+        {saved.version !== '' && (
+          <Button kind="danger" icon={Trash2} disabled={isBusy} onClick={() => setDeleting(true)}>
+            Delete
+          </Button>
+        )}
+      </PageHeader>
       <SwitchedOff feature="Saving rules" />
-      {isNew && <TenantChoice right="configure" value={address.tenant} choose={(tenant) => setAddress({ tenant })} />}
-      <label>
-        Namespace
-        <input
-          required
-          disabled={!isNew}
-          value={address.namespace}
-          onInput={(event) => setAddress({ namespace: event.currentTarget.value })}
-        />
-      </label>
-      <label>
-        The group, as in a rule file
-        <textarea
-          class="json"
-          required
-          spellcheck={false}
-          readOnly={isBusy}
-          value={text}
-          onInput={(event) => edit({ text: event.currentTarget.value, version })}
-        />
-      </label>
-      <p class="hint">
-        {address.tenant !== '' && `Its rules read and write only the series of ${address.tenant}. `}
-        {saved.version !== '' && 'To rename it, save a new group and delete this one.'}
-      </p>
-      <Problem text={problem} />
-      <p class="bar">
-        <button type="submit" class="main" disabled={isBusy}>
-          Save
-        </button>
-        <Button disabled={isBusy || edited === null} onClick={() => (edit(null), reload())}>
-          Discard changes
-        </Button>
-        <Button disabled={isBusy || saved.version === ''} onClick={() => setDeleting(true)}>
-          Delete
-        </Button>
-      </p>
-      {saved.versions.length > 0 && <h2>Versions</h2>}
-      {saved.versions.map((one, i) => (
-        <p key={i} class="bar">
-          {timeText(one.timeMs)} {one.version === '' && 'deleted'} {one.author !== '' && `by ${one.author}`}
-          {![saved.version, ''].includes(one.version) && <Button onClick={() => restore(one.version)}>Load into the editor</Button>}
-        </p>
-      ))}
+      <div class={styles.layout} data-undimmed>
+        <form class="form box" onSubmit={(event) => (event.preventDefault(), finish(saveGroup(address, text, version)))}>
+          {isNew && <TenantChoice right="configure" value={address.tenant} choose={(tenant) => setAddress({ tenant })} />}
+          <label>
+            Namespace
+            <input
+              required
+              disabled={!isNew}
+              value={address.namespace}
+              onInput={(event) => setAddress({ namespace: event.currentTarget.value })}
+            />
+          </label>
+          <label>
+            The group, as in a rule file
+            <textarea
+              required
+              spellcheck={false}
+              readOnly={isBusy}
+              value={text}
+              onInput={(event) => edit({ text: event.currentTarget.value, version })}
+            />
+          </label>
+          <p class="hint small">
+            {address.tenant !== '' && `Its rules read and write only the series of ${address.tenant}. `}
+            {saved.version !== '' && 'To rename it, save a new group and delete this one.'}
+          </p>
+          <Problem text={problem} />
+          <div class="bar">
+            <Button type="submit" kind="primary" disabled={isBusy}>
+              Save
+            </Button>
+            <Button disabled={isBusy || edited === null} onClick={() => (edit(null), reload())}>
+              Discard changes
+            </Button>
+          </div>
+        </form>
+        {saved.versions.length > 0 && <Versions all={saved.versions} current={saved.version} restore={restore} />}
+      </div>
       {isDeleting && (
         <Sure action="Delete the group" act={() => finish(deleteGroup(opened, saved.version))} close={() => setDeleting(false)}>
-          All rules of {opened.name} stop, and their alerts end.
+          The rules of {opened.name} will no longer be evaluated, and their alerts will be resolved.
         </Sure>
       )}
-    </form>
+    </>
   )
 }
+
+type VersionsProps = Readonly<{ all: readonly VersionData[]; current: string; restore: (version: string) => void }>
+
+const Versions = ({ all, current, restore }: VersionsProps) => (
+  <section>
+    <h2>Versions</h2>
+    <List>
+      {all.map(({ timeMs, version, author }, i) => (
+        <li key={i} class={styles.version}>
+          <div>
+            <time>{timeText(timeMs)}</time>
+            {author !== '' && <div class="quiet small name">by {author}</div>}
+          </div>
+          {version === '' ? (
+            <State of="off" isBadge>
+              deleted
+            </State>
+          ) : version === current ? (
+            <State of="good" isBadge>
+              current
+            </State>
+          ) : (
+            <Button isSmall onClick={() => restore(version)}>
+              Load into the editor
+            </Button>
+          )}
+        </li>
+      ))}
+    </List>
+  </section>
+)

@@ -1,36 +1,37 @@
 // /rules: rule groups and the state of their rules; failing and slow groups come first.
-import type { AlertingRuleData, RulesData } from '../../../protocols/http/prometheus-responses.ts'
-import { useChoices, useParameter } from '../navigation/address.ts'
-import { takesOrders, useFlags, type Flags } from '../server/flags.ts'
-import { useApi } from '../server/load.ts'
-import { Chips, Filter, stateChips } from '../design/choices.tsx'
-import { matches, agoText, durationText, seriesText } from '../text.ts'
-import { Problem } from '../design/notice.tsx'
-import { State } from '../design/state.tsx'
-import { OrderButton, PauseButton } from '../parts/order-button.tsx'
-import { shownMax } from '../browser/settings.ts'
-import { EmptySelectors, hasVanished } from './rules/empty-selectors.tsx'
-import { draftOfRule } from './draft/draft-rule.ts'
-import { groupLink, savesRules } from './rules/requests.ts'
+import { FolderPlus, ListChecks, Plus, SearchX } from 'lucide'
+import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import type { SavedGroupData } from '../../../protocols/http/saved-rules.ts'
+import { shownMax } from '../browser/settings.ts'
+import { LinkButton } from '../design/button.tsx'
+import { Chips, Filter, stateChips } from '../design/choices.tsx'
+import { Empty } from '../design/empty.tsx'
+import { Notice } from '../design/notice.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import { State } from '../design/state.tsx'
+import { useChoices, useParameter } from '../navigation/address.ts'
+import { useFirst } from '../parts/fold-card.tsx'
+import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
+import { ShareBar } from '../parts/share-bar.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
-
-type Group = RulesData['groups'][number]
-type Rule = Group['rules'][number]
+import { useFlags, type Flags } from '../server/flags.ts'
+import { useApi } from '../server/load.ts'
+import { countText, durationText, matches } from '../text.ts'
+import { GroupCard, isBroken, isInState, type Group, type Rule } from './rules/group-card.tsx'
+import { groupLink, savesRules } from './rules/requests.ts'
 
 const stateOf = (rule: Rule): string => (rule.health === 'ok' && rule.emptySelectors !== undefined ? 'empty' : rule.health)
-const needsPerson = (rule: Rule): boolean => rule.health === 'err' || hasVanished(rule)
+/** The share of its interval that a group's evaluation takes. */
+const loadOf = (group: Group): number => group.evaluationTime / group.interval
 
 export default function RulesPage() {
   const flags = useFlags()
-  const takes = takesOrders(flags)
   const { answer, again } = useApi<RulesData>('api/v1/rules', {}, 15_000)
   const [health, chooseHealth] = useChoices('health')
   const [search, setSearch] = useParameter('search')
   const groups = answer?.data.groups ?? []
   const rules = groups.flatMap((group) => group.rules)
-  const load = (group: Group): number => group.evaluationTime / group.interval
-  const shown = groups
+  const found = groups
     .map((group) => ({
       group,
       rules: group.rules.filter(
@@ -40,80 +41,90 @@ export default function RulesPage() {
       ),
     }))
     .filter((one) => one.rules.length > 0)
-    .sort((a, b) => Number(b.rules.some(needsPerson)) - Number(a.rules.some(needsPerson)) || load(b.group) - load(a.group))
+    .sort((a, b) => Number(b.rules.some(isBroken)) - Number(a.rules.some(isBroken)) || loadOf(b.group) - loadOf(a.group))
+  const [shown, more] = useFirst(found, shownMax(), shownMax())
   return (
     <>
+      <PageHeader title="Rules">
+        <SwitchedOff feature="Saving rules" />
+        {savesRules(flags) && (
+          <>
+            <LinkButton icon={FolderPlus} href="rule-group">
+              New group
+            </LinkButton>
+            <LinkButton kind="primary" icon={Plus} href="draft">
+              New alert
+            </LinkButton>
+          </>
+        )}
+      </PageHeader>
       <div class="bar">
-        <h1>Rules</h1>
-        <Filter value={search} set={setSearch} what="rules" />
+        <Filter value={search} set={setSearch} what="rules" placeholder="Filter by name, group, file or expression" isWide />
         <Chips
-          chips={stateChips({ err: 'Failing', empty: 'No series', ok: 'Good', unknown: 'Not run yet' }, rules.map(stateOf))}
+          chips={stateChips({ err: 'Failing', empty: 'No series', ok: 'OK', unknown: 'Not evaluated yet' }, rules.map(stateOf))}
           chosen={health}
           choose={chooseHealth}
           waits={answer === null}
         />
-        <SwitchedOff feature="Saving rules" />
-        {savesRules(flags) && (
-          <>
-            <a class="push" href="draft">
-              New alert
-            </a>
-            <a href="rule-group">New group</a>
-          </>
-        )}
       </div>
       <SavedProblems flags={flags} />
+      {found.length > 0 && <Figures groups={found.map(({ group }) => group)} rules={found.flatMap((one) => one.rules)} />}
       {answer !== null && groups.length === 0 && (
-        <p class="empty">{savesRules(flags) ? 'There are no rules yet.' : 'No rule files are configured.'}</p>
+        <Empty icon={ListChecks} title={savesRules(flags) ? 'There are no rules yet.' : 'No rule files are configured.'}>
+          List files below <code>rule_files</code> in the configuration, or <a href="draft">draft an alert</a> and backtest it.
+        </Empty>
       )}
-      {shown.slice(0, shownMax()).map(({ group, rules: some }) => (
-        <details key={`${group.file} ${group.name}`} class="box" open={shown.length <= 8 || some.some(needsPerson)}>
-          <summary>
-            <b>{group.name}</b> <span class="quiet">{group.file}</span>
-            {group.owner !== undefined && <span class="quiet">only {seriesText(group.owner)}</span>}
-            <span class="push quiet">
-              every {durationText(group.interval * 1000)}, took {durationText(group.evaluationTime * 1000)}, {agoText(group.lastEvaluation)}
-            </span>
-          </summary>
-          {some.map((rule, i) => (
-            <div key={i} class="rule">
-              <State of={rule.health === 'ok' ? 'good' : rule.health === 'err' ? 'bad' : 'off'}>
-                {rule.health === 'ok' ? rule.type : rule.health === 'err' ? 'failing' : 'not run yet'}
-              </State>
-              <b class="name">{rule.name}</b>
-              {rule.type === 'alerting' && <Alerts of={rule} />}
-              {rule.emptySelectors !== undefined && (
-                <State of={hasVanished(rule) ? 'bad' : 'off'}>{hasVanished(rule) ? 'metric has vanished' : 'no series'}</State>
-              )}
-              <a class="push" href={`query?${new URLSearchParams({ 'g0.expr': rule.query, 'g0.tab': 'graph' }).toString()}`}>
-                Graph
-              </a>
-              {rule.type === 'alerting' && <a href={backtestLink(group, rule)}>Backtest</a>}
-              <pre>{rule.query}</pre>
-              <Problem text={rule.lastError ?? ''} />
-              <EmptySelectors of={rule.emptySelectors ?? []} />
-            </div>
-          ))}
-          {group.saved !== undefined && savesRules(flags, group.saved.tenant) && (
-            <p>
-              <a href={groupLink({ ...group.saved, name: group.name })}>Edit or delete the group</a>
-            </p>
-          )}
-          {takes && <Orders of={group} done={again} />}
-        </details>
+      {groups.length > 0 && found.length === 0 && <Empty icon={SearchX} title="No rule matches the filter." />}
+      {shown.map(({ group, rules: some }) => (
+        <GroupCard
+          key={`${group.file} ${group.name}`}
+          group={group}
+          rules={some}
+          opens={found.length <= 8 || some.some(isBroken)}
+          ordered={again}
+        />
       ))}
-      {shown.length > shownMax() && <p class="hint">{shown.length - shownMax()} more groups: filter to see them.</p>}
+      {more !== null && <p>{more}</p>}
     </>
   )
 }
 
-/** A saved rule also gets its address, so that the draft can replace it. */
-function backtestLink(group: Group, rule: AlertingRuleData): string {
-  const { saved, rules } = group
-  const parameters = draftOfRule(group, rule)
-  if (saved !== undefined)
-    for (const [key, value] of Object.entries({ ...saved, index: rules.indexOf(rule) })) parameters.set(key, String(value))
-  return `draft?${parameters.toString()}`
+function Figures({ groups, rules }: Readonly<{ groups: readonly Group[]; rules: readonly Rule[] }>) {
+  const count = (test: (rule: Rule) => boolean): number => rules.filter(test).length
+  const alerting = count(({ type }) => type === 'alerting')
+  const [healthy, broken] = [count((rule) => stateOf(rule) === 'ok'), count(isBroken)]
+  const pending = count((rule) => isInState(rule, 'pending'))
+  const busiest = groups.reduce((a, b) => (loadOf(b) > loadOf(a) ? b : a))
+  return (
+    <KeyFigures>
+      <KeyFigure
+        name="Rules"
+        value={countText(rules.length)}
+        suffix={groups.length === 1 ? 'in 1 group' : `in ${countText(groups.length)} groups`}
+      >
+        {countText(alerting)} alerting, {countText(rules.length - alerting)} recording
+      </KeyFigure>
+      <KeyFigure name="Healthy" value={countText(healthy)} suffix={`of ${countText(rules.length)}`}>
+        <ShareBar
+          shares={[
+            ['good', healthy],
+            ['off', rules.length - healthy - broken],
+            ['bad', broken],
+          ]}
+        />
+      </KeyFigure>
+      <KeyFigure name="Firing" value={countText(count((rule) => isInState(rule, 'firing')))} suffix={`of ${countText(alerting)}`}>
+        {pending > 0 && <State of="waiting">{countText(pending)} pending</State>}
+      </KeyFigure>
+      <KeyFigure
+        name="Slowest group"
+        value={durationText(busiest.evaluationTime * 1000)}
+        suffix={`of ${durationText(busiest.interval * 1000)}`}
+      >
+        {busiest.name}
+      </KeyFigure>
+    </KeyFigures>
+  )
 }
 
 /** Saved groups that are not evaluated, or that have conflicting versions. */
@@ -122,35 +133,9 @@ function SavedProblems({ flags }: { flags: Flags | null }) {
   return groups
     .filter(({ problem, conflict }) => problem + conflict !== '')
     .map((group) => (
-      <p key={groupLink(group)} class="notice name">
+      <Notice key={groupLink(group)}>
         The saved group {group.name} {group.problem === '' ? `has a conflict: ${group.conflict}` : `is not evaluated: ${group.problem}`}.{' '}
         {savesRules(flags, group.tenant) && <a href={groupLink(group)}>Edit it</a>}
-      </p>
+      </Notice>
     ))
-}
-
-function Orders({ of: { name, file, pausedUntil }, done }: { of: Group; done: () => void }) {
-  const order = { parameters: { group: name, file }, done }
-  return (
-    <>
-      {pausedUntil === undefined && <OrderButton {...order} name="Evaluate now" path="api/promhive/rules/evaluate" />}
-      <PauseButton {...order} path="api/promhive/rules/pause" until={pausedUntil} />
-    </>
-  )
-}
-
-/** The number of an alerting rule's current alerts, and how long it waits before firing. */
-function Alerts({ of: { name, duration, alerts } }: { of: AlertingRuleData }) {
-  const all = alerts ?? []
-  const firing = all.filter(({ state }) => state === 'firing').length
-  return (
-    <>
-      {duration > 0 && <span class="quiet">after {durationText(duration * 1000)}</span>}
-      {all.length > 0 && (
-        <a href={`alerts?${new URLSearchParams({ search: name }).toString()}`}>
-          <State of={firing > 0 ? 'bad' : 'waiting'}>{firing > 0 ? `${firing} firing` : `${all.length} pending`}</State>
-        </a>
-      )}
-    </>
-  )
 }

@@ -1,97 +1,116 @@
 // /status: information about this server, its running queries and its slowest ones.
-import { useState } from 'preact/hooks'
+import { CircleStop } from 'lucide'
 import type { BuildInfoData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
-import { messageOf } from '../server/api.ts'
-import { sendChange } from '../server/changes.ts'
-import { may } from '../server/caller.ts'
-import { useFlags } from '../server/flags.ts'
-import { useApi } from '../server/load.ts'
 import { Button } from '../design/button.tsx'
-import { Problem } from '../design/notice.tsx'
+import { List } from '../design/list.tsx'
+import { Notice, Problem } from '../design/notice.tsx'
+import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'
 import { Facts } from '../design/table.tsx'
-import { agoText, clockText, durationText, queryLink, timeText } from '../text.ts'
+import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
 import { MemoryBudget } from '../parts/limits.tsx'
+import { useOrder } from '../parts/order-button.tsx'
+import { Highlighted } from '../parts/source-code.tsx'
+import { may } from '../server/caller.ts'
+import { nowMs } from '../server/clock.ts'
+import { useFlags } from '../server/flags.ts'
+import { useApi } from '../server/load.ts'
+import { agoText, clockText, durationText, queryLink, roughly, timeText } from '../text.ts'
+import styles from './status/server-queries.module.css'
 
 export default function StatusPage() {
-  const runtime = useApi<RuntimeInfoData>('api/v1/status/runtimeinfo', {}, 15_000)
+  const info = useApi<RuntimeInfoData>('api/v1/status/runtimeinfo', {}, 15_000).answer?.data
   const build = useApi<BuildInfoData>('api/v1/status/buildinfo').answer?.data
-  const info = runtime.answer?.data
   const flags = useFlags()
+  const hasSamples = flags !== null && flags['agent'] !== 'true'
   return (
     <>
-      <h1>Status</h1>
-      {info !== undefined && (
-        <>
-          <p>
-            <State of={info.reloadConfigSuccess ? 'good' : 'bad'}>
-              {info.reloadConfigSuccess
-                ? `Its configuration is from ${agoText(info.lastConfigTime)}.`
-                : 'The configuration file could not be loaded: an older one is in use. The log says why.'}
-            </State>{' '}
-            {info.corruptionCount > 0 && <State of="bad">{info.corruptionCount} files of the log were damaged.</State>}
-          </p>
-          <Facts
-            rows={[
-              ['Started', `${agoText(info.startTime)}, ${timeText(Date.parse(info.startTime))}`],
-              ['Machine', info.hostname],
-              ['Directory', info.CWD],
-              // an agent stores no samples
-              ...(flags?.['agent'] === 'true' ? [] : [['Keeps samples', info.storageRetention] as const]),
-              ['Threads that work', String(info.GOMAXPROCS)],
-              ['Version', build === undefined ? '' : build.buildUser],
-              ['Speaks the API of', build === undefined ? '' : `Prometheus ${build.version}`],
-              ['Runs on', build === undefined ? '' : `Node ${build.goVersion}`],
-            ]}
-          />
-        </>
+      <PageHeader title="Status" />
+      {info?.reloadConfigSuccess === false && (
+        <Notice kind="bad">The configuration file could not be loaded: an older one is in use. The log says why.</Notice>
       )}
-      {flags !== null && flags['agent'] !== 'true' && <MemoryBudget />}
-      {flags !== null && flags['agent'] !== 'true' && <Queries />}
+      {info !== undefined && info.corruptionCount > 0 && (
+        <Notice kind="bad">Damaged files in the write-ahead log: {info.corruptionCount}.</Notice>
+      )}
+      {info !== undefined && (
+        <KeyFigures>
+          <KeyFigure name="Uptime" value={roughly(Math.max(0, nowMs() - Date.parse(info.startTime)))}>
+            since {timeText(Date.parse(info.startTime))}
+          </KeyFigure>
+          <KeyFigure name="Configuration loaded" value={agoText(info.lastConfigTime)}>
+            {info.reloadConfigSuccess ? <State of="good">successfully</State> : <State of="bad">the last reload failed</State>}
+          </KeyFigure>
+          {hasSamples && <KeyFigure name="Retention" value={info.storageRetention} />}
+          <KeyFigure name="Threads" value={info.GOMAXPROCS} />
+        </KeyFigures>
+      )}
+      <div class="columns">
+        {info !== undefined && (
+          <section>
+            <h2>Build and runtime</h2>
+            <Facts
+              rows={[
+                ['Version', build?.buildUser],
+                ['Compatible with', build && `Prometheus ${build.version}`],
+                ['Runtime', build && `Node ${build.goVersion}`],
+                ['Host name', info.hostname],
+                ['Working directory', <code>{info.CWD}</code>],
+                ['Server time', timeText(Date.parse(info.serverTime))],
+              ]}
+            />
+          </section>
+        )}
+        {hasSamples && <MemoryBudget />}
+      </div>
+      {hasSamples && <Queries />}
     </>
   )
 }
 
 function Queries() {
   const { answer, again } = useApi<QueriesOfServer>('api/promhive/queries', {}, 3_000)
-  const [failure, setFailure] = useState('')
+  const { problem, send } = useOrder(again)
   if (answer === null) return null
   const { running, slowest, canStop } = answer.data
-  const stop = (id: number): void => {
-    setFailure('')
-    sendChange('POST', `api/promhive/queries/stop?id=${id}`).then(again, (thrown: unknown) => {
-      setFailure(messageOf(thrown))
-    })
-  }
+  const stop = (id: number): void => send('api/promhive/queries/stop', { id: String(id) })
   return (
     <>
-      <h2>Queries that run</h2>
-      <Problem text={failure} />
-      {running.length === 0 && <p class="quiet">None now.</p>}
+      <h2>Running queries</h2>
+      <Problem text={problem} />
+      {running.length === 0 && <p class="box hint">No query is running.</p>}
       <QueryList queries={running} stop={canStop ? stop : null} />
-      {running.length > 0 && !canStop && may('admin') && <p class="hint">With --web.enable-admin-api they can be stopped here.</p>}
-      {slowest.length > 0 && <h2>The slowest of the last hour</h2>}
+      {running.length > 0 && !canStop && may('admin') && (
+        <p class="hint small">
+          With <code>--web.enable-admin-api</code> they can be stopped here.
+        </p>
+      )}
+      {slowest.length > 0 && <h2>Slowest queries of the last hour</h2>}
       <QueryList queries={slowest} stop={null} />
     </>
   )
 }
 
-function QueryList({ queries, stop }: { queries: readonly QueryOfServer[]; stop: ((id: number) => void) | null }) {
-  return (
-    <ol class="story">
-      {queries.map(({ id, query, startedAt, tookMs, client }) => (
-        <li key={id}>
+const QueryList = ({ queries, stop }: Readonly<{ queries: readonly QueryOfServer[]; stop: ((id: number) => void) | null }>) => (
+  <List class={styles.queries}>
+    {queries.map(({ id, query, startedAt, tookMs, client }) => (
+      <li key={id}>
+        <b class="number">{durationText(tookMs)}</b>
+        <a href={queryLink(query)}>
+          <code>
+            <Highlighted text={query} language="promql" />
+          </code>
+        </a>
+        <span class={styles.origin}>
+          <span class="name">{client}</span>
           <time dateTime={startedAt}>{clockText(startedAt)}</time>
-          <span class="number">{durationText(tookMs)}</span>
-          <span>
-            <a href={queryLink(query)}>
-              <code>{query}</code>
-            </a>{' '}
-            <span class="quiet small">{client}</span> {stop !== null && <Button onClick={() => stop(id)}>Stop</Button>}
-          </span>
-        </li>
-      ))}
-    </ol>
-  )
-}
+          {stop !== null && (
+            <Button kind="danger" isSmall icon={CircleStop} onClick={() => stop(id)}>
+              Stop
+            </Button>
+          )}
+        </span>
+      </li>
+    ))}
+  </List>
+)

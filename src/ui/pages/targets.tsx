@@ -1,173 +1,130 @@
-// /targets: errors grouped by reason, then all pools with their targets.
+// /targets: the health of all targets, errors grouped by reason, then all pools with their targets.
 // The server filters and counts targets, because there may be a hundred thousand.
+import { Crosshair, SearchX } from 'lucide'
 import type { TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
-import { useState } from 'preact/hooks'
+import { Button } from '../design/button.tsx'
+import { Chips, Filter } from '../design/choices.tsx'
+import { Empty } from '../design/empty.tsx'
+import { List } from '../design/list.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import { State } from '../design/state.tsx'
 import { useChoices, useParameter } from '../navigation/address.ts'
+import { useFirst } from '../parts/fold-card.tsx'
+import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
+import { ShareBar } from '../parts/share-bar.tsx'
 import { isTenant } from '../server/caller.ts'
 import { takesOrders, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { Button } from '../design/button.tsx'
-import { Chips, Filter } from '../design/choices.tsx'
-import { Labels } from '../design/labels.tsx'
-import { State } from '../design/state.tsx'
-import { OrderButton, PauseButton } from '../parts/order-button.tsx'
-import { agoText, countText, durationText } from '../text.ts'
+import { countText, durationText } from '../text.ts'
 import { AddTarget } from './overview/add-target.tsx'
-import { Sites, useSites, type Site } from './overview/sites.tsx'
-import { targetHint } from './targets/target-hint.ts'
-
-type Pool = TargetsOverview['pools'][number]
+import { Sites, useSites } from './overview/sites.tsx'
+import { ChosenPool } from './targets/chosen-pool.tsx'
+import { healthShares, PoolCard, sizeOf } from './targets/pool-card.tsx'
+import styles from './targets/targets.module.css'
 
 export default function TargetsPage() {
   const [pool, setPool] = useParameter('pool')
   const [health, chooseHealth] = useChoices('health')
   const [search, setSearch] = useParameter('search')
   const flags = useFlags()
-  const takes = takesOrders(flags)
   // The scrape of a dead site succeeds, because the blackbox exporter responds
   const sites = useSites(flags?.['agent'] === 'false')
   const deadSites = sites.all.filter(({ state }) => state === 'down')
   const { answer, again } = useApi<TargetsOverview>('api/v1/targets/overview', { scrapePool: pool, health, search }, 10_000)
   const { counts, reasons, pools } = answer?.data ?? { counts: { up: 0, down: 0, unknown: 0 }, reasons: [], pools: [] }
+  const [shownPools, morePools] = useFirst(pools, 50, 200)
   const listedSites = pool === '' && search === '' && (health.length === 0 || health.includes('down')) ? deadSites : []
   const isFiltered = pool !== '' || search !== '' || health.length > 0
+  const upName = deadSites.length > 0 ? 'Scraped' : 'Up'
   return (
     <>
+      <PageHeader title="Targets" />
       <div class="bar">
-        <h1>Targets</h1>
-        <Filter value={search} set={setSearch} what="targets" />
+        <Filter value={search} set={setSearch} what="targets" placeholder="Filter by endpoint, label or error" isWide />
         <Chips
           chips={[
             { value: 'down', name: 'Down', count: counts.down },
-            { value: 'up', name: deadSites.length > 0 ? 'Scraped' : 'Up', count: counts.up },
+            { value: 'up', name: upName, count: counts.up },
             { value: 'unknown', name: 'Not scraped yet', count: counts.unknown },
           ]}
           chosen={health}
           choose={chooseHealth}
           waits={answer === null}
         />
-        {pool !== '' && (
-          <Button title="Show all pools" onClick={() => setPool('')}>
-            {pool} ×
-          </Button>
-        )}
+        <ChosenPool name={pool} clear={() => setPool('')} />
       </div>
+      {answer !== null && pools.length > 0 && <Figures of={answer.data} upName={upName} />}
       <Sites loaded={sites.loaded} all={listedSites} />
-      {listedSites.length > 0 && <h2>Scrapes</h2>}
-      {answer !== null && pools.length === 0 && (
-        <p class="empty">{isFiltered ? 'No target matches the filter.' : 'No targets were found.'}</p>
-      )}
-      {reasons.length > 0 && (
-        <ul class="reasons">
-          {reasons.map(({ reason, count }) => (
-            <li key={reason}>
-              <b>{count}</b>
-              <Button title="Only these" onClick={() => setSearch(search === '' ? plainWords(reason) : '')}>
-                {reason}
-              </Button>
-            </li>
-          ))}
-        </ul>
-      )}
-      {pools.slice(0, 500).map((one, i) => (
-        <PoolBox
+      {reasons.length > 0 && <Reasons all={reasons} down={counts.down} choose={(words) => setSearch(search === words ? '' : words)} />}
+      {pools.length > 0 && <h2>Scrape pools</h2>}
+      {answer !== null &&
+        pools.length === 0 &&
+        (isFiltered ? (
+          <Empty icon={SearchX} title="No target matches the filter." />
+        ) : (
+          <Empty icon={Crosshair} title="No targets were found.">
+            The page <a href="service-discovery">Discovery</a> shows whether relabeling has dropped any.
+          </Empty>
+        ))}
+      {shownPools.map((one, i) => (
+        <PoolCard
           key={one.name}
           pool={one}
           deadSites={deadSites}
-          isOpen={pools.length <= 6 || (one.down > 0 && i < 4)}
-          showAlone={() => setPool(one.name)}
-          scraped={takes ? again : null}
+          opens={pools.length <= 6 || (one.down > 0 && i < 4)}
+          showAlone={pool === '' ? () => setPool(one.name) : null}
+          ordered={takesOrders(flags) ? again : null}
         />
       ))}
-      {pools.length > 500 && <p class="hint">{pools.length - 500} more pools: filter to see them.</p>}
-      {answer !== null && !isFiltered && !isTenant && <AddTarget isOpen={counts.up + counts.down + counts.unknown <= 1} />}
+      {morePools !== null && <p>{morePools}</p>}
+      {answer !== null && !isFiltered && !isTenant && <AddTarget isOpen={sizeOf(counts) <= 1} />}
     </>
   )
 }
 
-type PoolBoxProps = Readonly<{
-  pool: Pool
-  deadSites: readonly Site[]
-  isOpen: boolean
-  showAlone: () => void
-  /** Called after a scrape that the user requested; null if the user may not request one. */
-  scraped: (() => void) | null
-}>
-
-function PoolBox({ pool, deadSites, isOpen, showAlone, scraped }: PoolBoxProps) {
-  const { name, up, down, unknown, targets } = pool
-  const all = up + down + unknown
-  const [open, setOpen] = useState(isOpen)
-  const jobs = new Set(targets.map(({ labels }) => labels['job']))
-  const dead = Map.groupBy(
-    deadSites.filter(({ labels }) => jobs.has(labels['job'])),
-    (site) => site.name,
-  )
-  const isDead = ({ labels }: Pool['targets'][number]): boolean =>
-    dead.get(labels['instance'] ?? '')?.some((site) => Object.keys(labels).every((key) => labels[key] === site.labels[key])) === true
+function Figures({ of: { counts, pools }, upName }: Readonly<{ of: TargetsOverview; upName: string }>) {
+  const failing = pools.filter(({ down }) => down > 0).length
+  const listed = pools.flatMap(({ targets }) => targets)
+  const [slowest] = listed.filter(({ health }) => health !== 'unknown').sort((a, b) => b.lastScrapeDuration - a.lastScrapeDuration)
+  const isComplete = listed.length === sizeOf(counts)
   return (
-    <details class="box" open={open} onToggle={(event) => setOpen(event.currentTarget.open)}>
-      <summary>
-        <b class="name">{name}</b>
-        {down > 0 && <State of="bad">{countText(down)} down</State>}
-        {unknown > 0 && <State of="off">{countText(unknown)} not scraped yet</State>}
-        {(up > 0 || all === 0) && (
-          <State of={dead.size > 0 ? 'off' : 'good'}>
-            {countText(up)} of {countText(all)} {dead.size > 0 ? 'scraped' : 'up'}
-          </State>
-        )}
-      </summary>
-      {(open ? targets : []).map((target) => (
-        <div key={target.scrapeUrl + JSON.stringify(target.labels)} class="rule">
-          <State of={target.health === 'down' || isDead(target) ? 'bad' : target.health === 'up' ? 'good' : 'off'}>
-            {isDead(target) ? 'site down' : target.health}
-          </State>
-          <code class="name">{target.scrapeUrl}</code>
-          <Labels labels={target.labels} without={target.labels['job'] === name ? ['job'] : []} />
-          <span class="push quiet">
-            {agoText(target.lastScrape)}, took {durationText(target.lastScrapeDuration * 1000)}
-          </span>
-          {scraped !== null && <Orders pool={name} of={target} done={scraped} />}
-          {/* without the URL, which is displayed above */}
-          {target.lastError !== '' && <p class="error">{target.lastError.replace(/^Get "[^"]*": /, '')}</p>}
-          {!isTenant && <Hint of={target} />}
-        </div>
+    <KeyFigures>
+      <KeyFigure name={upName} value={countText(counts.up)} suffix={`of ${countText(sizeOf(counts))}`}>
+        <ShareBar shares={healthShares(counts)} />
+      </KeyFigure>
+      <KeyFigure name="Down" value={countText(counts.down)}>
+        {failing > 0 && <State of="bad">in {failing === 1 ? '1 pool' : `${countText(failing)} pools`}</State>}
+      </KeyFigure>
+      <KeyFigure name="Scrape pools" value={countText(pools.length)}>
+        {failing > 0 && `${countText(pools.length - failing)} without errors`}
+      </KeyFigure>
+      {slowest !== undefined && (
+        <KeyFigure name={isComplete ? 'Slowest scrape' : 'Slowest listed scrape'} value={durationText(slowest.lastScrapeDuration * 1000)}>
+          <div class={styles.clipped}>{slowest.labels['instance']}</div>
+        </KeyFigure>
+      )}
+    </KeyFigures>
+  )
+}
+
+type ReasonsProps = Readonly<{ all: TargetsOverview['reasons']; down: number; choose: (words: string) => void }>
+
+const Reasons = ({ all, down, choose }: ReasonsProps) => (
+  <section>
+    <h2>Scrape errors</h2>
+    <List class={styles.reasons}>
+      {all.map(({ reason, count }) => (
+        <li key={reason}>
+          <b class="number">{countText(count)}</b>
+          <ShareBar shares={[['bad', count]]} total={down} />
+          <Button kind="link" title="Show only these targets" onClick={() => choose(plainWords(reason))}>
+            {reason}
+          </Button>
+        </li>
       ))}
-      {open && (
-        <a class="button" href={`service-discovery?${new URLSearchParams({ pool: name }).toString()}`}>
-          Service discovery
-        </a>
-      )}
-      {all > targets.length && (
-        <p class="hint">
-          {all - targets.length} more. <Button onClick={showAlone}>Show only this pool</Button> or filter to see them.
-        </p>
-      )}
-    </details>
-  )
-}
-
-function Hint({ of: { scrapeUrl, lastError } }: { of: Pool['targets'][number] }) {
-  const hint = targetHint(scrapeUrl, lastError)
-  if (hint === null) return null
-  return (
-    <div class="why name">
-      {hint.text} <code>{hint.command}</code>
-    </div>
-  )
-}
+    </List>
+  </section>
+)
 
 /** The common words of all these errors, as a filter. */
 const plainWords = (reason: string): string => reason.replaceAll('…', ' ').replace(/\s+/g, ' ').trim()
-
-type OrdersProps = Readonly<{ pool: string; of: Pool['targets'][number]; done: () => void }>
-
-function Orders({ pool, of: { scrapeUrl, pausedUntil }, done }: OrdersProps) {
-  const order = { parameters: { scrapePool: pool, scrapeUrl }, done }
-  return (
-    <>
-      {pausedUntil === undefined && <OrderButton {...order} name="Scrape now" path="api/promhive/targets/scrape" />}
-      <PauseButton {...order} path="api/promhive/targets/pause" until={pausedUntil} />
-    </>
-  )
-}

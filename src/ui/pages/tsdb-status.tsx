@@ -1,23 +1,31 @@
 // /tsdb-status: what has grown and what has the most series, in all series or in those of a job, a metric or a label.
+import { ChevronRight } from 'lucide'
+import { Fragment } from 'preact'
 import type { GrowthData, MetricUseData } from '../../../protocols/http/cardinality-responses.ts'
 import type { TsdbStatusData } from '../../../protocols/http/prometheus-responses.ts'
 import { useAddress, useParameter } from '../navigation/address.ts'
 import { takesOrders, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
-import { Choice } from '../design/choices.tsx'
+import { Segments } from '../design/choices.tsx'
+import { classes } from '../design/classes.ts'
+import { Icon } from '../design/icon.tsx'
+import { PageHeader } from '../design/page-header.tsx'
 import { Long } from '../design/labels.tsx'
-import { bytesText, clockText, countText, timeText } from '../text.ts'
+import { bytesText, clockText, countText, roughly, timeText } from '../text.ts'
 import { CountList, selectorOf } from './storage/cardinality-lists.tsx'
 import { DropRule, isUnused, MetricUses, UseMark } from './explore/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
 import { SeriesLimits, TenantLimits } from '../parts/limits.tsx'
+import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
+import { ShareBar } from '../parts/share-bar.tsx'
 import { isTenant } from '../server/caller.ts'
+import styles from './storage/cardinality.module.css'
 
 const windows = [
-  ['10m', 'last 10 minutes'],
-  ['1h', 'last hour'],
-  ['2h', 'last 2 hours'],
+  ['10m', '10 minutes'],
+  ['1h', '1 hour'],
+  ['2h', '2 hours'],
 ] as const
 
 export default function TsdbPage() {
@@ -28,7 +36,7 @@ export default function TsdbPage() {
   const isTop = job + metric + label === ''
   return (
     <>
-      <h1>Storage</h1>
+      <PageHeader title="Storage" />
       {!isTop && <Path scope={scope} />}
       {/* The key keeps the lists of one scope from being shown under the name of the next */}
       <Cardinality key={JSON.stringify(scope)} scope={scope} isTop={isTop} />
@@ -44,13 +52,13 @@ function Path({ scope: { job, metric, label } }: { scope: Scope }) {
     ['label', label, { job, metric, label }],
   ]
   return (
-    <p>
+    <div class={styles.path}>
       <ScopeLink to={{ job: '', metric: '', label: '' }}>All series</ScopeLink>
       {steps
         .filter(([, name]) => name !== '')
         .map(([kind, name, to], i, shown) => (
-          <span key={kind}>
-            {' › '}
+          <Fragment key={kind}>
+            <Icon of={ChevronRight} />
             <span class="quiet">{kind}</span>{' '}
             {i === shown.length - 1 ? (
               <b>
@@ -59,9 +67,9 @@ function Path({ scope: { job, metric, label } }: { scope: Scope }) {
             ) : (
               <ScopeLink to={to}>{name}</ScopeLink>
             )}
-          </span>
+          </Fragment>
         ))}
-    </p>
+    </div>
   )
 }
 
@@ -78,7 +86,7 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   const use = used.answer?.data
   if (counts === undefined) return null
 
-  const { headStats: head, totalSeries = head.numSeries, seriesCountByFocusLabelValue: focused = [] } = counts
+  const { seriesCountByFocusLabelValue: focused = [] } = counts
   const metrics = {
     what: 'Metric',
     scopeOf: (name: string): Scope => ({ job, metric: name, label: '' }),
@@ -92,25 +100,16 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   const unused = use?.metrics.filter(isUnused).map(({ name }) => name) ?? []
   return (
     <>
-      {isTop ? (
-        <p>
-          <b>{countText(head.numSeries)}</b> active series{!isTenant && ` with ${countText(head.numLabelPairs)} different labels`}.{' '}
-          {head.maxTime > 0 && `In memory from ${timeText(head.minTime)} on.`}
-        </p>
-      ) : (
-        <p>
-          <b>{countText(totalSeries)}</b> of {countText(head.numSeries)} active series.
-        </p>
-      )}
+      <Figures counts={counts} growth={growth} isTop={isTop} />
       {isTop && <SeriesLimits />}
       {isTop && isTenant && <TenantLimits />}
-      <div class="bar">
+      <div class={styles.heading}>
         <h2>What grew</h2>
-        <Choice value={window} choose={setWindow} options={windows} aria-label="Time in which series count as new" />
+        <Segments value={window} choose={setWindow} options={windows} label="Time in which series count as new" />
       </div>
       {growth !== undefined && <Cause growth={growth} scope={scope} />}
       {growth !== undefined && (
-        <div class="columns two">
+        <div class={classes('columns', styles.lists)}>
           {showsMetrics && <CountList title="Metrics with the most new series" rows={growth.seriesByMetricName} {...metrics} />}
           {showsJobs && <CountList title="Jobs with the most new series" rows={growth.seriesByFocusLabelValue} {...jobs} />}
           {showsLabels && metric !== '' && (
@@ -119,8 +118,8 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
           {!showsLabels && <CountList title="Values with the most new series" what={label} rows={growth.seriesByFocusLabelValue} />}
         </div>
       )}
-      <h2>What is largest</h2>
-      <div class="columns two">
+      <h2>Highest cardinality</h2>
+      <div class={classes('columns', styles.lists)}>
         {showsMetrics && <CountList title="Metrics with the most series" rows={counts.seriesCountByMetricName} {...metrics} />}
         {showsJobs && <CountList title="Jobs with the most series" rows={focused} {...jobs} />}
         {showsLabels && <CountList title="Labels with the most values" rows={ownLabels(counts.labelValueCountByLabelName)} {...labels} />}
@@ -151,12 +150,36 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   )
 }
 
+function Figures({ counts, growth, isTop }: Readonly<{ counts: TsdbStatusData; growth: GrowthData | undefined; isTop: boolean }>) {
+  const { headStats: head, totalSeries = head.numSeries } = counts
+  return (
+    <KeyFigures>
+      <KeyFigure
+        name="Active series"
+        value={countText(isTop ? head.numSeries : totalSeries)}
+        suffix={isTop ? undefined : `of ${countText(head.numSeries)}`}
+      >
+        {!isTop && <ShareBar shares={[['plain', totalSeries]]} total={head.numSeries} />}
+      </KeyFigure>
+      <KeyFigure name="New series" value={growth === undefined ? '–' : countText(growth.addedSeries)}>
+        {growth !== undefined && `since ${clockText(growth.sinceMs)}`}
+      </KeyFigure>
+      {isTop && !isTenant && <KeyFigure name="Label pairs" value={countText(head.numLabelPairs)} />}
+      {isTop && head.maxTime > 0 && (
+        <KeyFigure name="Samples in memory" value={roughly(head.maxTime - head.minTime)}>
+          since {timeText(head.minTime)}
+        </KeyFigure>
+      )}
+    </KeyFigures>
+  )
+}
+
 function Cause({ growth, scope }: { growth: GrowthData; scope: Scope }) {
   const { cause, addedSeries, sinceMs, seriesByMetricName } = growth
-  if (cause === null) return <p class="quiet">No series has been added. Those that a new server finds in its first scrapes do not count.</p>
+  if (cause === null) return <p class="hint">No series has been added. Those that a new server finds in its first scrapes do not count.</p>
   const { job, metric, label, labelValues } = cause
   return (
-    <p>
+    <p class="name">
       <b>{countText(addedSeries)}</b> series {addedSeries === 1 ? 'is' : 'are'} new since {clockText(sinceMs)}.{' '}
       {scope.metric === '' && (
         <>

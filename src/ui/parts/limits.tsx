@@ -5,46 +5,48 @@ import { agoText, bytesText, countText, durationText, quoted } from '../text.ts'
 import { Table } from '../design/table.tsx'
 import { Long } from '../design/labels.tsx'
 import { State } from '../design/state.tsx'
+import { Notice } from '../design/notice.tsx'
+import styles from './limits.module.css'
 import { ScopeLink } from './scope-link.tsx'
+import { Usage } from './share-bar.tsx'
 
 const useLimits = (): LimitsResponse | undefined => useApi<LimitsResponse>('api/promhive/limits', {}, 5_000).answer?.data
-
-const Share = ({ what, used, of }: { what: string; used: number; of: number }) => (
-  <>
-    <progress value={Math.min(used, of)} max={of} aria-label={what} /> {Math.round((100 * used) / Math.max(1, of))} %
-  </>
-)
 
 export function MemoryBudget() {
   const { memory, queries } = useLimits() ?? {}
   if (memory === undefined || queries === undefined) return null
-  if (memory === null) return <p class="hint">This server has no memory limit, so it bounds neither its series nor its queries by one.</p>
+  if (memory === null)
+    return (
+      <section>
+        <h2>Memory budget</h2>
+        <p class="box hint">This server has no memory limit, so memory bounds neither its series nor its queries.</p>
+      </section>
+    )
   const parts: readonly (readonly [name: string, bytes: number, usedBytes?: number])[] = [
     ['Series in the head', memory.headBytes, memory.headUsedBytes],
     ['Queries', memory.queryBytes, queries.reservedBytes],
     ['Scrapes and writes', memory.scrapeBytes],
     ['Caches', memory.cacheBytes],
-    ['The program', memory.runtimeBytes],
+    ['Runtime', memory.runtimeBytes],
   ]
   return (
-    <>
+    <section>
       <h2>Memory budget: {bytesText(memory.limitBytes)}</h2>
-      <Table columns={['Part', '#Share', '#In use', 'Full']}>
+      <Table columns={['Part', '#Budget', '#In use', 'Usage']}>
         {parts.map(([name, bytes, usedBytes]) => (
           <tr key={name}>
             <td>{name}</td>
             <td class="number">{bytesText(bytes)}</td>
-            <td class="number">{usedBytes !== undefined && bytesText(usedBytes)}</td>
-            <td>{usedBytes !== undefined && <Share what={name} used={usedBytes} of={bytes} />}</td>
+            <td class="number">{usedBytes === undefined ? '–' : bytesText(usedBytes)}</td>
+            <td class={styles.usage}>{usedBytes !== undefined && <Usage used={usedBytes} limit={bytes} />}</td>
           </tr>
         ))}
       </Table>
-      <p class="hint">
-        With what they borrow from the head, queries may use {bytesText(queries.limitBytes)} now. Waiting for memory:{' '}
-        {countText(queries.waiting)}. Refused since the start: {countText(queries.refusals)}.{' '}
-        <a href="tsdb-status">Series and their limits</a>
+      <p class="hint small">
+        Queries may use {bytesText(queries.limitBytes)} now, including what the head does not need. Waiting for memory:{' '}
+        {countText(queries.waiting)}. Refused since the start: {countText(queries.refusals)}. <a href="tsdb-status">Series limits</a>
       </p>
-    </>
+    </section>
   )
 }
 
@@ -61,26 +63,31 @@ export function SeriesLimits() {
     <section>
       <h2>Series limits</h2>
       {refusals.slice(0, limitsShown).map(({ by, value, samples, lastMs, message, metric }) => (
-        <p key={`${by} ${value}`}>
-          <State of="bad">{countText(samples)} samples refused</State>, most recently {agoText(lastMs)}: <Long text={message} />.{' '}
+        <Notice key={`${by} ${value}`}>
+          <b>{countText(samples)} samples refused</b>, most recently {agoText(lastMs)}: <Long text={message} />.{' '}
           {metric !== '' && <ScopeLink to={{ job: by === 'job' ? value : '', metric, label: '' }}>Show {metric}</ScopeLink>}
-        </p>
+        </Notice>
       ))}
-      <Table columns={['Limit of', '#Series', '#Limit', 'Full']}>
+      <Table columns={['Limit of', '#Series', '#Limit', 'Usage']}>
         {limits.slice(0, limitsShown).map((one) => (
           <tr key={nameOf(one)}>
-            <td>
-              <Long text={nameOf(one)} most={80} /> {!one.enforced && <State of="off">only counted</State>}
+            <td class="name">
+              <Long text={nameOf(one)} most={80} />{' '}
+              {!one.enforced && (
+                <State of="off" isBadge>
+                  not enforced
+                </State>
+              )}
             </td>
             <td class="number">{countText(Math.round(one.used))}</td>
             <td class="number">{countText(Math.round(one.limit))}</td>
-            <td>
-              <Share what={nameOf(one)} used={one.used} of={one.limit} />
+            <td class={styles.usage}>
+              <Usage used={one.used} limit={one.limit} />
             </td>
           </tr>
         ))}
       </Table>
-      <p class="hint">
+      <p class="hint small">
         {limits.length > limitsShown && `These are the ${limitsShown} fullest. `}A limit refuses only new series. Lowering it removes none.
       </p>
     </section>
@@ -96,7 +103,7 @@ export function TenantLimits() {
       <Table columns={['Tenant', '#Rules', '#Limit of rules', '#Shortest interval', '#Concurrent queries']}>
         {tenants.map(({ tenant, rules, rulesMax, ruleIntervalMsMin, queriesMax }) => (
           <tr key={tenant}>
-            <td>{tenant}</td>
+            <td class="name">{tenant}</td>
             <td class="number">{countText(rules)}</td>
             <td class="number">{limitText(rulesMax)}</td>
             <td class="number">{limitText(ruleIntervalMsMin, durationText)}</td>

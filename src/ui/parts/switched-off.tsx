@@ -13,7 +13,7 @@ export function SwitchedOff({ feature }: { feature: keyof typeof features }) {
   const [flag, right] = features[feature]
   if (flags === null || flags[flag] === 'true' || !may(right)) return null
   return (
-    <p class="hint switched-off">
+    <p class="hint small">
       {feature} is off. Start the server with <code>--{flag}</code> to switch it on.
     </p>
   )

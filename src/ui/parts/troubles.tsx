@@ -1,22 +1,16 @@
 // Sections of service discovery that fail.
 import type { DiscoveryTroublesData } from '../../../protocols/http/prometheus-responses.ts'
-import { agoText } from '../text.ts'
-import { State } from '../design/state.tsx'
+import { Notice } from '../design/notice.tsx'
+import { agoText, sentence } from '../text.ts'
 
 export type Trouble = DiscoveryTroublesData[number]
 
-/** What discovery cannot do now. The targets below are those it found before. */
-export function Troubles({ all }: { all: readonly Trouble[] }) {
-  return (
-    <ul class="cards">
-      {all.map(({ mechanism, reason, since }) => (
-        <li key={mechanism + reason} class="firing">
-          <State of="bad">{mechanism} fails</State>
-          <span>
-            {reason} <span class="quiet">began {agoText(since)}; its last targets stay</span>
-          </span>
-        </li>
-      ))}
-    </ul>
-  )
-}
+export const Troubles = ({ all }: { all: readonly Trouble[] }) =>
+  all.map(({ scrapePool, mechanism, reason, since }) => (
+    <Notice key={`${scrapePool} ${mechanism} ${reason}`} kind="bad">
+      <b>
+        Discovery by {mechanism} is failing{scrapePool !== '' && ` for ${scrapePool}`}:
+      </b>{' '}
+      {sentence(reason)} It began {agoText(since)}. The targets that were found before remain.
+    </Notice>
+  ))

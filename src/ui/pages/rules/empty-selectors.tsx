@@ -1,5 +1,6 @@
 // Says which selectors of a rule find nothing, and why.
 import type { EmptySelectorData } from '../../../../protocols/http/prometheus-responses.ts'
+import { Notice } from '../../design/notice.tsx'
 import { clockText } from '../../text.ts'
 
 export function hasVanished({ emptySelectors = [] }: Readonly<{ emptySelectors?: readonly EmptySelectorData[] }>): boolean {
@@ -7,11 +8,16 @@ export function hasVanished({ emptySelectors = [] }: Readonly<{ emptySelectors?:
 }
 
 export function EmptySelectors({ of }: { of: readonly EmptySelectorData[] }) {
-  return of.map(({ selector, message, lastSample, vanished }) => (
-    <p key={selector} class={vanished === undefined ? 'hint name' : 'problem'}>
-      {message}
-      {lastSample !== undefined && ` The last matching sample was at ${clockText(lastSample)}.`}
-      {vanished !== undefined && ` The target ${vanished.instance} of job ${vanished.job} is up, but lacks this metric.`}
-    </p>
-  ))
+  return of.map(({ selector, message, lastSample, vanished }) => {
+    const text = lastSample === undefined ? message : `${message} The last matching sample was at ${clockText(lastSample)}.`
+    return vanished === undefined ? (
+      <p key={selector} class="hint name">
+        {text}
+      </p>
+    ) : (
+      <Notice key={selector}>
+        {text} The target {vanished.instance} of job {vanished.job} is up, but lacks this metric.
+      </Notice>
+    )
+  })
 }

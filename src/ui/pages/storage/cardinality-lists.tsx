@@ -2,8 +2,11 @@
 import type { ComponentChildren } from 'preact'
 import { Table } from '../../design/table.tsx'
 import { Long, MetricName } from '../../design/labels.tsx'
+import { largest } from '../../graphs/extremes.ts'
+import { ShareBar } from '../../parts/share-bar.tsx'
 import { countText } from '../../text.ts'
 import { ScopeLink, type Scope } from '../../parts/scope-link.tsx'
+import styles from './cardinality.module.css'
 
 /** '' for all series. */
 export function selectorOf({ job, metric, label }: Scope): string {
@@ -30,10 +33,11 @@ type Props = Readonly<{
 export function CountList({ title, what, unit = 'Series', rows, scopeOf, note, format = countText }: Props) {
   if (rows.length === 0) return null
   const hasGrowth = rows[0]!.added !== undefined
+  const most = largest(rows.map(({ value, added }) => added ?? value))
   return (
-    <section class="counted">
+    <section class={styles.counts}>
       <h3>{title}</h3>
-      <Table columns={hasGrowth ? [what, '#Before', '#New', '#Now'] : [what, `#${unit}`]}>
+      <Table columns={hasGrowth ? [what, '', '#Before', '#New', '#Now'] : [what, '', `#${unit}`]}>
         {rows.map(({ name, value, added }) => (
           <tr key={name}>
             <td>
@@ -45,6 +49,9 @@ export function CountList({ title, what, unit = 'Series', rows, scopeOf, note, f
                 </ScopeLink>
               )}{' '}
               {note?.(name)}
+            </td>
+            <td class={styles.share}>
+              <ShareBar shares={[['plain', added ?? value]]} total={most} />
             </td>
             {added !== undefined && <td class="number">{countText(value - added)}</td>}
             {added !== undefined && <td class="number">+{countText(added)}</td>}

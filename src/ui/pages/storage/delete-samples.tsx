@@ -1,4 +1,5 @@
 // Forms for deleting samples, and for freeing the space that deleted samples take. Only for servers with --web.enable-admin-api.
+import { Trash2 } from 'lucide'
 import { useState } from 'preact/hooks'
 import { callApi, formOf, gapsIn, messageOf } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
@@ -6,6 +7,7 @@ import { Button } from '../../design/button.tsx'
 import { Problem } from '../../design/notice.tsx'
 import { Sure } from '../../parts/sure.tsx'
 import { countText } from '../../text.ts'
+import styles from './delete-samples.module.css'
 import { deletionOf } from './deletion.ts'
 import { useForm } from '../../browser/drafts.ts'
 
@@ -15,7 +17,7 @@ type Order = Readonly<{ question: string; action: string; path: string; done: st
 const countedMax = 1000
 
 const cleaning: Order = {
-  question: 'Blocks with deleted samples are written anew without them. This can take minutes, and needs free space for the largest block.',
+  question: 'Blocks with deleted samples are rewritten without them. This can take minutes, and needs free space for the largest block.',
   action: 'Free the space',
   path: 'api/v1/admin/tsdb/clean_tombstones',
   done: 'No block has deleted samples any more.',
@@ -40,7 +42,7 @@ export function DeleteSamples() {
     if (typeof chosen === 'string') return setProblem(chosen)
     const { data, warnings } = await callApi<readonly unknown[]>('api/v1/series', { ...chosen.parameters, limit: String(countedMax) })
     const [gap] = gapsIn(warnings)
-    if (data.length === 0 && gap === undefined) return setRemark('No series fits this selector in this time.')
+    if (data.length === 0 && gap === undefined) return setRemark('No series matches this selector in this time range.')
     const count = `${data.length === countedMax ? 'At least ' : ''}${countText(data.length)} series`
     setProblem(gap ?? '')
     setOrder({
@@ -52,48 +54,42 @@ export function DeleteSamples() {
   }
   const act = ({ path, done }: Order): void => attempt(() => sendChange('POST', path).then(() => setRemark(done)))
   return (
-    <section>
+    <section data-undimmed>
       <h2>Delete samples</h2>
-      <form
-        class="bar"
-        onSubmit={(event) => {
-          event.preventDefault()
-          attempt(prepare)
-        }}
-      >
-        <input
-          class="filter wider"
-          aria-label="Series"
-          placeholder={'Series, such as up{job="old"}'}
-          required
-          value={selector}
-          onInput={(event) => change({ selector: event.currentTarget.value })}
-        />
-        <input
-          class="time"
-          aria-label="From"
-          placeholder="beginning"
-          value={from}
-          onInput={(event) => change({ from: event.currentTarget.value })}
-        />
-        <input
-          class="time"
-          aria-label="Until"
-          placeholder="end"
-          value={until}
-          onInput={(event) => change({ until: event.currentTarget.value })}
-        />
-        <button type="submit" disabled={isUnderWay}>
-          Delete …
-        </button>
-      </form>
-      <Problem text={problem} />
-      <p class="hint" role="status">
-        {isUnderWay ? 'Working …' : remark}
-      </p>
-      <Button disabled={isUnderWay} onClick={() => setOrder(cleaning)}>
-        Free the space of deleted samples …
-      </Button>
+      <div class="box">
+        <p class="hint">Deleted samples cannot be restored. You will see how many series match before anything is deleted.</p>
+        <form class={styles.fields} onSubmit={(event) => (event.preventDefault(), attempt(prepare))}>
+          <label>
+            Series
+            <input
+              placeholder={'up{job="old"}'}
+              required
+              spellcheck={false}
+              value={selector}
+              onInput={(event) => change({ selector: event.currentTarget.value })}
+            />
+          </label>
+          <label>
+            From
+            <input placeholder="the oldest sample" value={from} onInput={(event) => change({ from: event.currentTarget.value })} />
+          </label>
+          <label>
+            Until
+            <input placeholder="the newest sample" value={until} onInput={(event) => change({ until: event.currentTarget.value })} />
+          </label>
+          <Button type="submit" kind="danger" icon={Trash2} disabled={isUnderWay}>
+            Delete …
+          </Button>
+        </form>
+        <Problem text={problem} />
+        <p role="status">{isUnderWay ? 'Working …' : remark}</p>
+        <div class={styles.space}>
+          <span class="hint">Deleted samples take up disk space until their blocks are compacted.</span>
+          <Button disabled={isUnderWay} onClick={() => setOrder(cleaning)}>
+            Free the space …
+          </Button>
+        </div>
+      </div>
       {order !== null && (
         <Sure action={order.action} act={() => act(order)} close={() => setOrder(null)}>
           {order.question}

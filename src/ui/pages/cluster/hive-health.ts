@@ -1,0 +1,52 @@
+// Derives the health of nodes, shards and replicas from the status of a hive.
+import type { ClusterNodeStatus, ClusterStatus, ReplicaStatus } from '../../../../protocols/http/cluster-responses.ts'
+import type { StateKind } from '../../design/state.tsx'
+import { largest } from '../../graphs/extremes.ts'
+import { countText } from '../../text.ts'
+
+/** A smaller number of waiting records is normal. */
+const behindMin = 50
+
+export const isDown = ({ state, alive }: ClusterNodeStatus): boolean => state !== 'left' && !alive
+
+/** How far the slowest of these replicas is behind the log. */
+export function lagText(replicas: readonly ReplicaStatus[]): string {
+  if (replicas.length === 0) return '–'
+  const most = largest(replicas.map(({ behind }) => behind))
+  return most < behindMin ? 'in sync' : `${countText(most)} records`
+}
+
+/** `note` is '' for a replica that is in sync. */
+export type ReplicaHealth = Readonly<{ node: string; kind: StateKind; note: string }>
+export type ShardHealth = Readonly<{
+  number: number
+  /** `short`: it has fewer live replicas than the replication factor. */
+  state: 'unavailable' | 'damaged' | 'short' | 'healthy'
+  liveCount: number
+  replicas: readonly ReplicaHealth[]
+}>
+
+export function shardHealth({ nodes, shards, copies }: ClusterStatus, reports: readonly ReplicaStatus[]): readonly ShardHealth[] {
+  const members = nodes.filter(({ state }) => state !== 'left')
+  const reportsByShard = Map.groupBy(reports, ({ shard }) => shard)
+  return shards.map(({ ready, copying }, number) => {
+    const own = reportsByShard.get(number) ?? []
+    const replicaOn = ({ name, number: id, alive }: ClusterNodeStatus): Omit<ReplicaHealth, 'node'> => {
+      const report = own.find(({ node }) => node === id)
+      if (!alive) return { kind: 'bad', note: 'down' }
+      if (report?.isDamaged === true) return { kind: 'bad', note: 'needs a repair' }
+      if (!ready.includes(name)) return { kind: 'waiting', note: 'copying' }
+      if (report === undefined) return { kind: 'off', note: 'lag unknown' }
+      return report.behind < behindMin ? { kind: 'good', note: '' } : { kind: 'waiting', note: `${countText(report.behind)} behind` }
+    }
+    const holders = members.filter(({ name }) => ready.includes(name) || copying.includes(name))
+    const liveCount = holders.filter(({ name, alive }) => alive && ready.includes(name)).length
+    const isDamaged = own.some((report) => report.isDamaged === true)
+    return {
+      number,
+      state: liveCount === 0 ? 'unavailable' : liveCount < copies ? 'short' : isDamaged ? 'damaged' : 'healthy',
+      liveCount,
+      replicas: holders.map((node) => ({ node: node.name, ...replicaOn(node) })),
+    }
+  })
+}

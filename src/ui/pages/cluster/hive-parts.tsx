@@ -1,0 +1,151 @@
+// The sections of the hive's page: a card for each node, replicas that are being copied, and a tile for each shard.
+import type { ClusterStatus, ReplicaStatus } from '../../../../protocols/http/cluster-responses.ts'
+import { Chips, stateChips } from '../../design/choices.tsx'
+import { Summary } from '../../design/disclosure.tsx'
+import { State } from '../../design/state.tsx'
+import { Table } from '../../design/table.tsx'
+import { useChoices } from '../../navigation/address.ts'
+import { ShareBar } from '../../parts/share-bar.tsx'
+import { bytesText, countText, durationText } from '../../text.ts'
+import { isDown, lagText, type ShardHealth } from './hive-health.ts'
+import styles from './hive.module.css'
+
+type Props = Readonly<{ status: ClusterStatus; replicas: readonly ReplicaStatus[] }>
+
+export const Nodes = ({ status, replicas }: Props) => (
+  <section>
+    <h2>Nodes</h2>
+    <ul class={styles.nodes}>
+      {status.nodes.map((node) => {
+        const { name, number, state, zone, address, shards, copying, workPercent, disk } = node
+        const kind = state === 'left' ? 'off' : isDown(node) ? 'bad' : state === 'draining' ? 'waiting' : 'good'
+        return (
+          <li key={number} data-state={kind}>
+            <div>
+              <b class="name">{name}</b>
+              <State of={kind} isBadge>
+                {isDown(node) ? `unresponsive for ${durationText(node.silentSeconds * 1000)}` : state === 'member' ? 'up' : state}
+              </State>
+            </div>
+            <p class="quiet small name">{[address, zone && `zone ${zone}`].filter(Boolean).join(', ')}</p>
+            {state !== 'left' && (
+              <dl>
+                <dt>Shards</dt>
+                <dd>
+                  {shards}
+                  {copying > 0 && `, copying ${copying} more`}
+                </dd>
+                <dt>Lag</dt>
+                <dd>{lagText(node.alive ? replicas.filter((replica) => replica.node === number) : [])}</dd>
+                <dt title="Share of the targets and rule groups">Work</dt>
+                <dd>
+                  <ShareBar shares={[['plain', workPercent]]} total={100} /> <span>{workPercent} %</span>
+                </dd>
+                {disk !== undefined && (
+                  <>
+                    <dt>Disk</dt>
+                    <dd>
+                      <ShareBar shares={[[disk.hasRoom ? 'plain' : 'warning', disk.usedBytes]]} total={disk.capacityBytes} />
+                      <span>
+                        {bytesText(disk.usedBytes)} of {bytesText(disk.capacityBytes)}
+                        {!disk.hasRoom && ', full'}
+                      </span>
+                    </dd>
+                  </>
+                )}
+              </dl>
+            )}
+          </li>
+        )
+      })}
+    </ul>
+  </section>
+)
+
+export function Moves({ status, replicas }: Props) {
+  const numberOf = new Map(status.nodes.map(({ name, number }) => [name, number]))
+  const moves = status.shards.flatMap(({ copying, ready }, shard) => copying.map((node) => ({ shard, node, from: ready })))
+  if (moves.length === 0 && status.settled) return null
+  return (
+    <section>
+      <h2>Rebalancing</h2>
+      {moves.length > 0 && (
+        <Table columns={['Shard', 'From', 'To', 'Progress']}>
+          {moves.map(({ shard, node, from }) => {
+            const replica = replicas.find((one) => one.shard === shard && one.node === numberOf.get(node))
+            return (
+              <tr key={`${shard} ${node}`}>
+                <td>{shard}</td>
+                <td class="name">{from[0] ?? '–'}</td>
+                <td class="name">{node}</td>
+                <td class={styles.progress}>
+                  {replica !== undefined && replica.bytesAll > 0 ? (
+                    <>
+                      {bytesText(replica.bytesFetched)} of {bytesText(replica.bytesAll)}
+                      <ShareBar shares={[['plain', replica.bytesFetched]]} total={replica.bytesAll} />
+                    </>
+                  ) : replica !== undefined && replica.behind > 0 ? (
+                    `catching up, ${countText(replica.behind)} records behind`
+                  ) : (
+                    <span class="quiet">starting</span>
+                  )}
+                </td>
+              </tr>
+            )
+          })}
+        </Table>
+      )}
+      {!status.settled && (
+        <details class="box" open={status.underWay.length <= 5}>
+          <Summary>Remaining steps: {status.underWay.length}</Summary>
+          <ul class={styles.steps}>
+            {status.underWay.map((text) => (
+              <li key={text}>{text}</li>
+            ))}
+          </ul>
+        </details>
+      )}
+    </section>
+  )
+}
+
+const shardStates = { unavailable: 'Unavailable', short: 'Under-replicated', damaged: 'Damaged', healthy: 'Healthy' }
+const shardKinds = { unavailable: 'bad', short: 'warning', damaged: 'bad', healthy: 'good' }
+
+export function Shards({ all, replicationFactor }: Readonly<{ all: readonly ShardHealth[]; replicationFactor: number }>) {
+  const [chosen, choose] = useChoices('state')
+  const shown = all.filter(({ state }) => chosen.length === 0 || chosen.includes(state))
+  const chips = stateChips(
+    shardStates,
+    all.map(({ state }) => state),
+  ).filter(({ value, count }) => count !== 0 || chosen.includes(value))
+  return (
+    <section>
+      <div class={styles.heading}>
+        <h2>Shards</h2>
+        <Chips chips={chips} chosen={chosen} choose={choose} />
+      </div>
+      {shown.length === 0 && <p class="hint">No shard is in this state.</p>}
+      <ul class={styles.shards} aria-label="Shards">
+        {shown.map(({ number, state, liveCount, replicas }) => (
+          <li key={number} data-state={shardKinds[state]}>
+            <div>
+              <b>Shard {number}</b>
+              <span class="quiet">
+                {liveCount} of {replicationFactor} live
+              </span>
+            </div>
+            {replicas.map(({ node, kind, note }) => (
+              <div key={node}>
+                <State of={kind}>
+                  <span class={styles.node}>{node}</span>
+                </State>
+                <span class={note === '' ? 'unseen' : 'quiet'}>{note || 'in sync'}</span>
+              </div>
+            ))}
+          </li>
+        ))}
+      </ul>
+    </section>
+  )
+}

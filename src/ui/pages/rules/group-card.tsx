@@ -1,0 +1,226 @@
+// A rule group with its rules.
+import { ChartLine, Ellipsis, FlaskConical, MessageSquareText, Pencil, Sigma } from 'lucide'
+import { Fragment } from 'preact'
+import { useState } from 'preact/hooks'
+import type { AlertingRuleData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import { Button, LinkButton } from '../../design/button.tsx'
+import { Labels, Long } from '../../design/labels.tsx'
+import { List } from '../../design/list.tsx'
+import { Menu } from '../../design/menu.tsx'
+import { Problem } from '../../design/notice.tsx'
+import { State } from '../../design/state.tsx'
+import { CardNote, FoldCard, useFirst } from '../../parts/fold-card.tsx'
+import { useOrder } from '../../parts/order-button.tsx'
+import { OrderItems, PausedBadge } from '../../parts/order-items.tsx'
+import { CopyButton, Highlighted } from '../../parts/source-code.tsx'
+import { takesOrders, useFlags } from '../../server/flags.ts'
+import { agoText, countText, durationText, queryLink, seriesText } from '../../text.ts'
+import { draftOfRule } from '../draft/draft-rule.ts'
+import { EmptySelectors, hasVanished } from './empty-selectors.tsx'
+import { groupLink, savesRules } from './requests.ts'
+import styles from './rule-list.module.css'
+
+export type Group = RulesData['groups'][number]
+export type Rule = Group['rules'][number]
+
+export const isBroken = (rule: Rule): boolean => rule.health === 'err' || hasVanished(rule)
+export const isInState = (rule: Rule, state: 'firing' | 'pending'): boolean => rule.type === 'alerting' && rule.state === state
+
+type Props = Readonly<{
+  group: Group
+  /** Those of the group's rules that match the filter. */
+  rules: readonly Rule[]
+  opens: boolean
+  /** Called after an evaluation or pause that the user requested. */
+  ordered: () => void
+}>
+
+export function GroupCard({ group, rules, opens, ordered }: Props) {
+  const { name, file, owner, saved, interval, evaluationTime, lastEvaluation, pausedUntil } = group
+  const flags = useFlags()
+  const { isUnderWay, problem, send } = useOrder(ordered)
+  const [shown, more] = useFirst(rules, 100, 500)
+  const address = { group: name, file }
+  const [broken, firing] = [rules.filter(isBroken).length, rules.filter((rule) => isInState(rule, 'firing')).length]
+  const isEditable = saved !== undefined && savesRules(flags, saved.tenant)
+  const actions = (isEditable || takesOrders(flags)) && (
+    <>
+      {isEditable && (
+        <LinkButton kind="plain" isSmall icon={Pencil} label="Edit or delete the group" href={groupLink({ ...saved, name })} />
+      )}
+      {takesOrders(flags) && (
+        <Menu label={`Actions for the group ${name}`} button={{ kind: 'plain', isSmall: true, icon: Ellipsis }} align="end">
+          {(close) => (
+            <OrderItems
+              runText="Evaluate now"
+              run={() => send('api/promhive/rules/evaluate', address)}
+              pause={(duration) => send('api/promhive/rules/pause', { ...address, duration })}
+              isPaused={pausedUntil !== undefined}
+              close={close}
+            />
+          )}
+        </Menu>
+      )}
+    </>
+  )
+  return (
+    <>
+      <Problem text={problem} />
+      <FoldCard
+        title={name}
+        opens={opens}
+        actions={actions}
+        aside={
+          <>
+            {broken > 0 && (
+              <State of="bad" isBadge>
+                {countText(broken)} failing
+              </State>
+            )}
+            {firing > 0 && (
+              <State of="bad" isBadge>
+                {countText(firing)} firing
+              </State>
+            )}
+            {evaluationTime > interval && (
+              <State of="warning" isBadge>
+                slower than its interval
+              </State>
+            )}
+            <PausedBadge until={pausedUntil} />
+            <span class="quiet small name">
+              {file}
+              {owner !== undefined && `, only ${seriesText(owner)}`}
+            </span>
+          </>
+        }
+        figures={
+          <>
+            <span>every {durationText(interval * 1000)}</span>
+            <span>took {durationText(evaluationTime * 1000)}</span>
+            <span title="Last evaluation">{isUnderWay ? 'working …' : agoText(lastEvaluation)}</span>
+          </>
+        }
+      >
+        {() => (
+          <>
+            <List>
+              {shown.map((rule, i) => (
+                <RuleRow key={`${i} ${rule.name}`} group={group} rule={rule} />
+              ))}
+            </List>
+            {more !== null && <CardNote>{more}</CardNote>}
+          </>
+        )}
+      </FoldCard>
+    </>
+  )
+}
+
+function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
+  const [showsAnnotations, showAnnotations] = useState(false)
+  const annotations = rule.type === 'alerting' ? Object.entries(rule.annotations) : []
+  return (
+    <li class={styles.rule} data-state={isBroken(rule) ? 'bad' : undefined}>
+      <span class={styles.states}>
+        <RuleState of={rule} />
+      </span>
+      <span class={styles.title}>
+        <b class="name">{rule.name}</b>
+        {rule.type === 'alerting' && rule.duration > 0 && <span class="quiet small">for {durationText(rule.duration * 1000)}</span>}
+        <Labels labels={rule.labels} />
+        {rule.emptySelectors !== undefined && (
+          <State of={hasVanished(rule) ? 'bad' : 'off'} isBadge>
+            {hasVanished(rule) ? 'metric has vanished' : 'no series'}
+          </State>
+        )}
+      </span>
+      <span class={styles.actions}>
+        {annotations.length > 0 && (
+          <Button
+            kind="plain"
+            isSmall
+            icon={MessageSquareText}
+            label="Annotations"
+            aria-expanded={showsAnnotations}
+            onClick={() => showAnnotations(!showsAnnotations)}
+          />
+        )}
+        <CopyButton text={rule.query} label="Copy the expression" />
+        {rule.type === 'alerting' && (
+          <LinkButton kind="plain" isSmall icon={FlaskConical} href={backtestLink(group, rule)}>
+            Backtest
+          </LinkButton>
+        )}
+        <LinkButton kind="plain" isSmall icon={ChartLine} href={queryLink(rule.query)}>
+          Graph
+        </LinkButton>
+      </span>
+      <div class={styles.body}>
+        <pre>
+          <Highlighted text={rule.query} language="promql" />
+        </pre>
+        {showsAnnotations && (
+          <dl>
+            {annotations.map(([name, text]) => (
+              <Fragment key={name}>
+                <dt>{name}</dt>
+                <dd>
+                  <Long text={text} />
+                </dd>
+              </Fragment>
+            ))}
+          </dl>
+        )}
+        <Problem text={rule.lastError ?? ''} />
+        <EmptySelectors of={rule.emptySelectors ?? []} />
+      </div>
+    </li>
+  )
+}
+
+/** A rule that fails keeps its alerts, so it can have two states. */
+function RuleState({ of: rule }: { of: Rule }) {
+  const alerts = rule.type === 'alerting' ? (rule.alerts ?? []) : []
+  const firing = alerts.filter(({ state }) => state === 'firing').length
+  return (
+    <>
+      {rule.health === 'err' && (
+        <State of="bad" isBadge>
+          failing
+        </State>
+      )}
+      {rule.health === 'unknown' && (
+        <State of="off" isBadge>
+          unknown
+        </State>
+      )}
+      {rule.health === 'ok' && rule.type === 'recording' && (
+        <State of="off" icon={Sigma} isBadge>
+          recording
+        </State>
+      )}
+      {rule.health === 'ok' && rule.type === 'alerting' && alerts.length === 0 && (
+        <State of={rule.emptySelectors === undefined ? 'good' : 'off'} isBadge>
+          inactive
+        </State>
+      )}
+      {alerts.length > 0 && (
+        <a href={`alerts?${new URLSearchParams({ search: rule.name }).toString()}`}>
+          <State of={firing > 0 ? 'bad' : 'waiting'} isBadge>
+            {firing > 0 ? `${countText(firing)} firing` : `${countText(alerts.length)} pending`}
+          </State>
+        </a>
+      )}
+    </>
+  )
+}
+
+/** A saved rule also gets its address, so that the draft can replace it. */
+function backtestLink(group: Group, rule: AlertingRuleData): string {
+  const { saved, rules } = group
+  const parameters = draftOfRule(group, rule)
+  if (saved !== undefined)
+    for (const [key, value] of Object.entries({ ...saved, index: rules.indexOf(rule) })) parameters.set(key, String(value))
+  return `draft?${parameters.toString()}`
+}

@@ -1,0 +1,130 @@
+// The discovered targets of a scrape pool, and the steps of their relabeling.
+import { ChevronDown, ChevronRight } from 'lucide'
+import { useState } from 'preact/hooks'
+import type { TargetsData } from '../../../../protocols/http/prometheus-responses.ts'
+import { Button } from '../../design/button.tsx'
+import { Labels, Long } from '../../design/labels.tsx'
+import { List } from '../../design/list.tsx'
+import { State } from '../../design/state.tsx'
+import { CardNote, useFirst } from '../../parts/fold-card.tsx'
+import { Highlighted } from '../../parts/source-code.tsx'
+import { useApi } from '../../server/load.ts'
+import { countText, matches, type LabelSet } from '../../text.ts'
+import styles from './discovered-targets.module.css'
+
+/** Loads the targets of one pool, because all pools together may have a hundred thousand. */
+export function DiscoveredTargets({ pool, search, state }: Readonly<{ pool: string; search: string; state: readonly string[] }>) {
+  const { answer } = useApi<TargetsData>('api/v1/targets', { scrapePool: pool }, 30_000)
+  const wants = (kind: string): boolean => state.length === 0 || state.includes(kind)
+  const found = answer?.data
+  const all = [
+    ...(wants('dropped') ? (found?.droppedTargets ?? []).map((one) => ({ ...one, labels: null })) : []),
+    ...(wants('active') ? (found?.activeTargets ?? []) : []),
+  ].filter(({ discoveredLabels, labels }) => matches(search, `${pool} ${textOf(discoveredLabels)} ${textOf(labels ?? {})}`))
+  const [shown, more] = useFirst(all, 50, 200)
+  return (
+    <>
+      <List>
+        {shown.map(({ discoveredLabels, labels }) => (
+          <Row key={JSON.stringify(discoveredLabels)} pool={pool} discovered={discoveredLabels} labels={labels} />
+        ))}
+      </List>
+      {answer !== null && all.length === 0 && <CardNote>No target was found{search === '' ? '' : ' that matches the filter'}.</CardNote>}
+      {more !== null && (
+        <CardNote>
+          {more} {countText(shown.length)} of {countText(all.length)} targets are shown.
+        </CardNote>
+      )}
+    </>
+  )
+}
+
+/** The text that the filter searches, the same as on the server. */
+const textOf = (labels: LabelSet): string => Object.entries(labels).map((pair) => pair.join('=')).join(' ') // prettier-ignore
+
+/** Removes labels that every target has. */
+const informativeLabels = (labels: LabelSet): LabelSet =>
+  Object.fromEntries(Object.entries(labels).filter(([name]) => !/^__(?!meta_|param_)|^job$/.test(name)))
+
+/** @param labels null for a dropped target. */
+function Row({ pool, discovered, labels }: Readonly<{ pool: string; discovered: LabelSet; labels: LabelSet | null }>) {
+  const [isOpen, setOpen] = useState(false)
+  return (
+    <li class={styles.target}>
+      <span>
+        <State of={labels === null ? 'off' : 'good'} isBadge>
+          {labels === null ? 'dropped' : 'kept'}
+        </State>
+      </span>
+      <code class="name">{discovered['__address__']}</code>
+      <Labels labels={labels ?? informativeLabels(discovered)} />
+      <Button kind="plain" isSmall icon={isOpen ? ChevronDown : ChevronRight} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        {labels === null ? 'Why was it dropped?' : 'Relabeling'}
+      </Button>
+      {isOpen && (
+        <div class={styles.details}>
+          <section>
+            <b>Discovered labels</b>
+            <dl>
+              {Object.entries(discovered).map(([name, value]) => (
+                <div key={name}>
+                  <dt>{name}</dt>
+                  <dd>
+                    <Long text={value} />
+                  </dd>
+                </div>
+              ))}
+            </dl>
+          </section>
+          <Steps pool={pool} labels={discovered} />
+        </div>
+      )}
+    </li>
+  )
+}
+
+type Step = Readonly<{ rule: Readonly<Record<string, unknown>>; output: LabelSet; keep: boolean }>
+
+function Steps({ pool, labels }: { pool: string; labels: LabelSet }) {
+  const { answer } = useApi<Readonly<{ steps: readonly Step[] }>>('api/v1/targets/relabel_steps', { scrapePool: pool, labels: JSON.stringify(labels) }) // prettier-ignore
+  const steps = answer?.data.steps ?? []
+  return (
+    <section>
+      <b>Relabeling steps</b>
+      {answer !== null && steps.length === 0 && <p class="hint">The pool has no relabel_configs.</p>}
+      <ol>
+        {steps.map(({ rule, output, keep }, i) => {
+          const before = i === 0 ? labels : steps[i - 1]!.output
+          const changed = Object.fromEntries(Object.entries(output).filter(([name, value]) => before[name] !== value))
+          const gone = Object.keys(before).filter((name) => !(name in output))
+          return (
+            <li key={i}>
+              <pre>
+                <Highlighted text={ruleText(rule)} language="yaml" />
+              </pre>
+              {keep ? (
+                <span class="quiet">
+                  <Labels labels={changed} />{' '}
+                  {gone.length > 0 ? `removes ${gone.join(', ')}` : Object.keys(changed).length === 0 && 'no change'}
+                </span>
+              ) : (
+                <State of="bad" isBadge>
+                  dropped here
+                </State>
+              )}
+            </li>
+          )
+        })}
+      </ol>
+    </section>
+  )
+}
+
+/** Defaults of relabel rules, which are not displayed. */
+const defaults: Readonly<Record<string, unknown>> = { separator: ';', replacement: '$1', regex: '(.*)' }
+
+const ruleText = (rule: Readonly<Record<string, unknown>>): string =>
+  Object.entries(rule)
+    .filter(([name, value]) => value !== '' && value !== 0 && value !== null && defaults[name] !== value)
+    .map(([name, value]) => `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`)
+    .join('\n')

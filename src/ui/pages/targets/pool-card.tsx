@@ -1,0 +1,222 @@
+// A scrape pool with its targets.
+import { ChartLine, Copy, Ellipsis, ExternalLink, Funnel, Radar } from 'lucide'
+import type { TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
+import { copyText } from '../../browser/copy.ts'
+import { Button } from '../../design/button.tsx'
+import { Labels, Long } from '../../design/labels.tsx'
+import { List } from '../../design/list.tsx'
+import { Menu, MenuItem, MenuRule } from '../../design/menu.tsx'
+import { Notice, Problem } from '../../design/notice.tsx'
+import { State } from '../../design/state.tsx'
+import { CardNote, FoldCard, useFirst } from '../../parts/fold-card.tsx'
+import { useOrder } from '../../parts/order-button.tsx'
+import { OrderItems, PausedBadge } from '../../parts/order-items.tsx'
+import { ShareBar, type Share } from '../../parts/share-bar.tsx'
+import { CopyButton } from '../../parts/source-code.tsx'
+import { formOf } from '../../server/api.ts'
+import { isTenant } from '../../server/caller.ts'
+import { useFlags } from '../../server/flags.ts'
+import { agoText, countText, durationText, queryLink, seriesText, webLink } from '../../text.ts'
+import type { Site } from '../overview/sites.tsx'
+import { targetHint } from './target-hint.ts'
+import styles from './targets.module.css'
+
+type Counts = TargetsOverview['counts']
+type Pool = TargetsOverview['pools'][number]
+type Target = Pool['targets'][number]
+
+export const sizeOf = ({ up, down, unknown }: Counts): number => up + down + unknown
+export const healthShares = ({ up, down, unknown }: Counts): readonly Share[] => [
+  ['good', up],
+  ['off', unknown],
+  ['bad', down],
+]
+
+const menu = { button: { kind: 'plain', isSmall: true, icon: Ellipsis }, align: 'end' } as const
+
+type Props = Readonly<{
+  pool: Pool
+  deadSites: readonly Site[]
+  opens: boolean
+  /** Null if the page shows only this pool. */
+  showAlone: (() => void) | null
+  /** Called after a scrape or pause that the user requested; null if the user may not request one. */
+  ordered: (() => void) | null
+}>
+
+export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) {
+  const { name, up, down, unknown, targets } = pool
+  const [shown, more] = useFirst(targets, 20, 200)
+  const unlisted = sizeOf(pool) - targets.length
+  const jobs = new Set(targets.map(({ labels }) => labels['job']))
+  const dead = Map.groupBy(
+    deadSites.filter(({ labels }) => jobs.has(labels['job'])),
+    (site) => site.name,
+  )
+  const isDead = ({ labels }: Target): boolean =>
+    dead.get(labels['instance'] ?? '')?.some((site) => Object.keys(labels).every((key) => labels[key] === site.labels[key])) === true
+  return (
+    <FoldCard
+      title={name}
+      opens={opens}
+      aside={
+        <>
+          {down > 0 && (
+            <State of="bad" isBadge>
+              {countText(down)} down
+            </State>
+          )}
+          {unknown > 0 && (
+            <State of="off" isBadge>
+              {countText(unknown)} not scraped yet
+            </State>
+          )}
+        </>
+      }
+      figures={
+        <>
+          {countText(up)} of {countText(sizeOf(pool))} {dead.size > 0 ? 'scraped' : 'up'}
+          <ShareBar
+            shares={
+              dead.size > 0
+                ? [
+                    ['off', up + unknown],
+                    ['bad', down],
+                  ]
+                : healthShares(pool)
+            }
+          />
+        </>
+      }
+      actions={
+        <Menu label={`Actions for the pool ${name}`} {...menu}>
+          {(close) => (
+            <>
+              {showAlone !== null && (
+                <MenuItem icon={Funnel} onClick={() => (close(), showAlone())}>
+                  Show only this pool
+                </MenuItem>
+              )}
+              <MenuItem icon={Radar} href={`service-discovery?${formOf({ pool: name }).toString()}`}>
+                Service discovery
+              </MenuItem>
+            </>
+          )}
+        </Menu>
+      }
+    >
+      {() => (
+        <>
+          <List>
+            {shown.map((target) => (
+              <TargetRow
+                key={target.scrapeUrl + JSON.stringify(target.labels)}
+                pool={name}
+                target={target}
+                isSiteDown={isDead(target)}
+                ordered={ordered}
+              />
+            ))}
+          </List>
+          {more !== null ? (
+            <CardNote>
+              {more} {countText(shown.length)} of {countText(sizeOf(pool))} targets are shown.
+            </CardNote>
+          ) : (
+            unlisted > 0 && (
+              <CardNote>
+                {showAlone !== null && (
+                  <Button isSmall onClick={showAlone}>
+                    Show only this pool
+                  </Button>
+                )}
+                {countText(unlisted)} more: filter to see them.
+              </CardNote>
+            )
+          )}
+        </>
+      )}
+    </FoldCard>
+  )
+}
+
+type RowProps = Readonly<{ pool: string; target: Target; isSiteDown: boolean }> & Pick<Props, 'ordered'>
+
+function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
+  const { scrapeUrl, labels, health, lastScrape, lastScrapeDuration, lastError, pausedUntil } = target
+  const { isUnderWay, problem, send } = useOrder(() => ordered?.())
+  const hasSamples = useFlags()?.['agent'] !== 'true'
+  const address = { scrapePool: pool, scrapeUrl }
+  const state = health === 'down' || isSiteDown ? 'bad' : health === 'up' ? 'good' : 'off'
+  const hint = isTenant ? null : targetHint(scrapeUrl, lastError)
+  return (
+    <li class={styles.target} data-state={state}>
+      <span>
+        <State of={state} isBadge>
+          {isSiteDown ? 'site down' : health}
+        </State>
+      </span>
+      <span class={styles.endpoint}>
+        <code class="name">
+          <Long text={scrapeUrl} />
+        </code>{' '}
+        <PausedBadge until={pausedUntil} />
+      </span>
+      <span class={styles.labels}>
+        <Labels labels={labels} without={labels['job'] === pool ? ['job'] : []} />
+      </span>
+      <span class={styles.times}>
+        <span title="Last scrape">{isUnderWay ? 'working …' : agoText(lastScrape)}</span>
+        <span>{health !== 'unknown' && `took ${durationText(lastScrapeDuration * 1000)}`}</span>
+      </span>
+      <span class={styles.menu}>
+        <Menu label={`Actions for ${labels['instance'] ?? scrapeUrl}`} {...menu}>
+          {(close) => (
+            <>
+              {hasSamples && (
+                <MenuItem icon={ChartLine} href={queryLink(seriesText({ ...labels, __name__: 'up' }))}>
+                  Graph availability
+                </MenuItem>
+              )}
+              {webLink(scrapeUrl) !== null && (
+                <MenuItem icon={ExternalLink} href={scrapeUrl} target="_blank" rel="noopener noreferrer" onClick={close}>
+                  Open endpoint
+                </MenuItem>
+              )}
+              <MenuItem icon={Copy} onClick={() => (close(), void copyText(scrapeUrl))}>
+                Copy URL
+              </MenuItem>
+              <MenuItem icon={Radar} href={`service-discovery?${formOf({ pool, search: labels['instance'] ?? '' }).toString()}`}>
+                Discovered labels
+              </MenuItem>
+              {ordered !== null && (
+                <>
+                  <MenuRule />
+                  <OrderItems
+                    runText="Scrape now"
+                    run={() => send('api/promhive/targets/scrape', address)}
+                    pause={(duration) => send('api/promhive/targets/pause', { ...address, duration })}
+                    isPaused={pausedUntil !== undefined}
+                    close={close}
+                  />
+                </>
+              )}
+            </>
+          )}
+        </Menu>
+      </span>
+      {lastError + problem !== '' && (
+        <div class={styles.error}>
+          {/* without the URL, which is displayed above */}
+          <Long text={lastError.replace(/^Get "[^"]*": /, '')} />
+          {hint !== null && (
+            <Notice kind="info">
+              {hint.text} <code>{hint.command}</code> <CopyButton text={hint.command} label="Copy the command" />
+            </Notice>
+          )}
+          <Problem text={problem} />
+        </div>
+      )}
+    </li>
+  )
+}
