@@ -104,7 +104,9 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
     const page = await browser.newPage()
     await page.goto(`${a.url}/cluster`)
     await eventually(() => page.locator('main').innerText()).toContain('b needs a repair (shard 1')
-    await eventually(() => page.locator('.shards').innerText()).toMatch(/0(\s+● replica){2}\s+1(\s+▲ needs a repair){2}/)
+    await eventually(() => page.getByRole('list', { name: 'Shards' }).innerText()).toMatch(
+      /Shard 0\s+2 of 2 live(\s+[ab]\s+in sync){2}\s+Shard 1\s+2 of 2 live(\s+[ab]\s+needs a repair){2}/,
+    )
     await screenshot(page, 'hive-damage')
     await expectAccessible(page)
     expect(await a.metric('promhive_storage_losses')).toBe(1)

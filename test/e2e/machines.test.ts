@@ -167,7 +167,11 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
   it('has hints for a web site and for an address without a port', async () => {
     const page = await open('admin', 'targets?health=down')
     const forSite = `promhive add http://${site.address}/`
-    await eventually(() => page.locator('.rule .why code').allTextContents()).toEqual([forSite, forSite, 'promhive add http://db-1.test/'])
+    await eventually(() => page.locator('main li code', { hasText: 'promhive' }).allTextContents()).toEqual([
+      forSite,
+      forSite,
+      'promhive add http://db-1.test/',
+    ])
     await page.getByText('A node exporter listens on db-1.test:9100').waitFor()
     await expectUsable(page, 'targets')
     await page.close()

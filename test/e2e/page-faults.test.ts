@@ -206,7 +206,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     await eventually(() => section('Sites').innerText()).toMatch(/down\s+\S+blog\s+HTTP 503\s+● up\s+\S+shop/)
     await eventually(() => section('Targets').innerText()).toMatch(/5 of 6 scraped\s+▲ 1 site down/)
     await open('targets')
-    await eventually(text).toMatch(/Sites\s+▲ down\s+\S+blog[^]*○ 2 of 2 scraped\s+▲ site down\s+\S+blog/)
+    await eventually(text).toMatch(/Sites\s+down\s+\S+blog[^]*2 of 2 scraped\s+site down\s+\S+blog/)
     expect(await page.getByText('site down').count()).toBe(1)
     await pictures('dead-site')
   })

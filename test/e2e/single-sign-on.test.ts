@@ -74,12 +74,12 @@ describe.skipIf(!process.env.LONG || missingPrograms('chromium') !== '').each(sh
     await page.locator('header').getByText('dora@example.org').waitFor()
     await page.locator('main').getByText('shop').first().waitFor()
     expect(await page.locator('body').innerText()).not.toContain('bank')
-    await page.getByRole('button', { name: 'More' }).click()
-    expect(await page.getByRole('navigation', { name: 'More pages' }).getByRole('link').allInnerTexts()).toEqual([
-      'Backtest',
-      'Discovery',
-      'Alertmanagers',
-      'Storage',
+    const linksOf = (name) => page.getByRole('navigation').getByRole('group', { name }).getByRole('link').allInnerTexts()
+    const pages = await Promise.all(['Alerting', 'Scraping', 'Server'].map(linksOf))
+    expect(pages.map((names) => names.map((name) => name.trim()))).toEqual([
+      ['Alerts', 'Incidents', 'Notifications', 'Silences', 'Rules', 'Backtest'],
+      ['Targets', 'Discovery'],
+      ['Storage', 'Alertmanagers'],
     ])
 
     // the session outlasts a restart, and is valid on another node and at the Alertmanager's own address

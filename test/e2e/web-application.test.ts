@@ -157,15 +157,15 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       ['rules', 'every 1 s'],
       ['draft?expr=hostile>7&for=0s&last=5m', 'It would have fired once'],
       ['targets', '1 of 1 up'],
-      ['cluster', 'This server is alone'],
+      ['cluster', 'This server is not part of a hive'],
       ['history', 'This server has no bucket'],
       ['monitors', 'No targets'],
       ['service-discovery', 'Why was it dropped?'],
-      ['alertmanager-discovery', 'inside this server'],
-      ['status', 'Queries that run'],
+      ['alertmanager-discovery', 'embedded in this server'],
+      ['status', 'Running queries'],
       ['tsdb-status', 'Metrics with the most series'],
       ['tsdb-status?metric=hostile', 'How to drop it'],
-      ['flags', 'Chosen for this server'],
+      ['flags', 'Changed from the default'],
       ['config', 'scrape_configs:'],
     ])
   })
@@ -186,7 +186,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       ['notifications?view=route&labels=a%3Db', 'every alert'],
       ['silences', 'No silences'],
       ['silences?new=1', 'Alerts with these labels'],
-      ['status', 'It works alone'],
+      ['status', 'Clustering is disabled'],
     ])
   })
 
@@ -340,6 +340,45 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     complaints.splice(0) // the browser itself tells of failed requests
   })
 
+  it('shows which node of a hive is down, and which shards lack replicas', async () => {
+    const other = await browser.newPage()
+    const respond = (path: string, data: unknown) =>
+      other.route(`**/api/${path}*`, (route) => route.fulfill({ json: { status: 'success', data } }))
+    const node = { zone: '', address: '', state: 'member', silentSeconds: 90, shards: 2, copying: 0, workPercent: 50 }
+    const nodes = ['a', 'b', 'c'].map((name, number) => ({ ...node, name, number, alive: name !== 'c' }))
+    const shards = [['a', 'b'], ['b', 'c'], ['c']].map((ready) => ({ ready, copying: [] }))
+    await respond('v1/status/flags', { 'cluster.nats': 'nats://127.0.0.1' })
+    await respond('v1/cluster', { hive: 'h', node: 'a', copies: 2, natsFull: null, settled: true, shardsWanted: 3, nodes, shards })
+    await respond('promhive/copies', [{ node: 1, shard: 1, behind: 700 }])
+    await other.goto(`${server.url}/cluster`)
+    await other.getByText('700 behind').waitFor()
+    expect(await other.getByRole('alert').innerText()).toMatch(
+      /^No response from c\. 1 shard has no live replica.* 1 of 3 shards has fewer/,
+    )
+    await other.getByRole('button', { name: 'Under-replicated' }).click()
+    await other.getByText('Shard 0').waitFor({ state: 'detached' })
+    expect(await other.getByRole('list', { name: 'Shards' }).innerText()).toMatch(/^Shard 1\s+1 of 2 live\s+b\s+700 behind\s+c\s+down$/)
+    await other.close()
+  })
+
+  it.each([
+    ['targets', /^Actions for 127/, 'Scrape now'],
+    ['rules', /^Actions for the group/, 'Evaluate now'],
+  ])('pauses, resumes and runs one of the %s by its menu', async (path, menu, run) => {
+    await page.goto(`${server.url}/${path}`)
+    const choose = async (name: string): Promise<void> => {
+      const response = page.waitForResponse((one) => one.request().method() === 'POST' && one.url().includes(`promhive/${path}/`))
+      await page.getByRole('button', { name: menu }).first().click()
+      await page.getByRole('button', { name }).click()
+      expect((await response).ok()).toBe(true)
+    }
+    await choose('Pause for an hour')
+    await page.getByText('paused until').waitFor()
+    await choose('Resume')
+    await page.getByText('paused until').waitFor({ state: 'detached' })
+    await choose(run)
+  })
+
   it('says which rule dropped a target', async () => {
     await page.goto(`${server.url}/service-discovery?state=dropped`)
     await page.getByText('Why was it dropped?').click()
@@ -426,7 +465,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.goto(`${server.url}/query`)
     await page.getByRole('textbox', { name: 'Expression' }).waitFor()
     await page.keyboard.press('Tab')
-    expect(await page.evaluate('document.activeElement.textContent')).toBe('To the content')
+    expect(await page.evaluate('document.activeElement.textContent')).toBe('Skip to the content')
     await page.keyboard.press('/')
     await page.keyboard.type('vector(6) * 7')
     await page.keyboard.press('Escape')

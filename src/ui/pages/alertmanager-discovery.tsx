@@ -51,7 +51,7 @@ export default function AlertmanagersPage() {
         </Empty>
       )}
       {all.length + dropped.length > 0 && (
-        <Table columns={['Endpoint', 'Source', 'State']}>
+        <Table columns={['Endpoint', 'Kind', 'State']}>
           {all.map((url) => (
             <tr key={url}>
               <td class="name">
@@ -63,7 +63,7 @@ export default function AlertmanagersPage() {
                   </a>
                 )}
               </td>
-              <td>{url === own ? 'embedded in this server' : 'discovered'}</td>
+              <td>{url === own ? 'embedded in this server' : 'external'}</td>
               <td>
                 <State of="good" isBadge>
                   active
@@ -76,7 +76,7 @@ export default function AlertmanagersPage() {
               <td class="name">
                 <code>{url}</code>
               </td>
-              <td>discovered</td>
+              <td>external</td>
               <td>
                 <State of="off" isBadge>
                   dropped

@@ -89,8 +89,8 @@ export default function ClusterPage() {
         )}
       </KeyFigures>
       <Nodes status={status} replicas={replicas} />
-      <Moves status={status} replicas={replicas} />
       <Shards all={shards} replicationFactor={status.copies} />
+      <Moves status={status} replicas={replicas} />
     </>
   )
 }

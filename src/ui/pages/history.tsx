@@ -3,7 +3,7 @@ import { Archive } from 'lucide'
 import type { HistoryGroup, HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import { hasHistory, isHive, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { Table } from '../design/table.tsx'
+import { List } from '../design/list.tsx'
 import { Labels } from '../design/labels.tsx'
 import { Empty } from '../design/empty.tsx'
 import { Problem } from '../design/notice.tsx'
@@ -11,7 +11,7 @@ import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'
 import { largest, smallest } from '../graphs/extremes.ts'
 import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
-import { agoText, bytesText, countText, durationText, timeText } from '../text.ts'
+import { agoText, bytesText, clockText, countText, durationText, timeText } from '../text.ts'
 import styles from './storage/bucket-history.module.css'
 
 /** The numbers of gaps that are listed, and that are drawn. */
@@ -44,7 +44,7 @@ export default function HistoryPage() {
           {uploadedUntilMs === null ? <State of="waiting">nothing of {own} is uploaded yet</State> : timeText(uploadedUntilMs)}
         </KeyFigure>
         <KeyFigure name="Blocks to upload" value={countText(waiting.length)}>
-          {oldest !== undefined && <State of="waiting">the oldest from {timeText(oldest.startMs)}</State>}
+          {oldest !== undefined && <State of="waiting">the oldest from {clockText(oldest.startMs)}</State>}
         </KeyFigure>
         <KeyFigure name="Blocks in the bucket" value={listedMs === null ? '–' : countText(sum(({ blocks }) => blocks))}>
           {partialBlocks > 0 && `and ${countText(partialBlocks)} incomplete, which queries skip`}
@@ -77,14 +77,14 @@ function Groups({ groups, own }: { groups: readonly HistoryGroup[]; own: string 
   return (
     <section>
       <h2>Blocks by server and resolution</h2>
-      <Table columns={['Server', 'Resolution', 'Time range', '#Blocks', '#Size']}>
+      <List class={styles.groups}>
         {groups.map(({ labels, isOwn, resolutionMs, startMs, endMs, gaps, blocks, bytes }) => (
-          <tr key={`${JSON.stringify(labels)} ${resolutionMs}`}>
-            <td>
+          <li key={`${JSON.stringify(labels)} ${resolutionMs}`}>
+            <div>
               {isOwn && <b>{own}</b>} <Labels labels={labels} />
-            </td>
-            <td>{resolutionMs === 0 ? 'raw' : durationText(resolutionMs)}</td>
-            <td class={styles.range}>
+              <div class="quiet small">{resolutionMs === 0 ? 'raw samples' : `downsampled to ${durationText(resolutionMs)}`}</div>
+            </div>
+            <div class={styles.range}>
               <div class={styles.coverage} aria-hidden="true">
                 <i style={position({ startMs, endMs })} />
                 {gaps.slice(0, drawnGapsMax).map((gap) => (
@@ -102,12 +102,16 @@ function Groups({ groups, own }: { groups: readonly HistoryGroup[]; own: string 
                 </div>
               ))}
               {gaps.length > gapsMax && `and ${countText(gaps.length - gapsMax)} more`}
-            </td>
-            <td class="number">{countText(blocks)}</td>
-            <td class="number">{bytesText(bytes)}</td>
-          </tr>
+            </div>
+            <div class="number">
+              {bytesText(bytes)}
+              <div class="quiet small">
+                {countText(blocks)} {blocks === 1 ? 'block' : 'blocks'}
+              </div>
+            </div>
+          </li>
         ))}
-      </Table>
+      </List>
     </section>
   )
 }

@@ -61,7 +61,7 @@ export default function RulesPage() {
       <div class="bar">
         <Filter value={search} set={setSearch} what="rules" placeholder="Filter by name, group, file or expression" isWide />
         <Chips
-          chips={stateChips({ err: 'Failing', empty: 'No series', ok: 'OK', unknown: 'Not evaluated yet' }, rules.map(stateOf))}
+          chips={stateChips({ err: 'Failing', empty: 'No series', ok: 'OK', unknown: 'Unknown' }, rules.map(stateOf))}
           chosen={health}
           choose={chooseHealth}
           waits={answer === null}
@@ -117,7 +117,7 @@ function Figures({ groups, rules }: Readonly<{ groups: readonly Group[]; rules: 
         {pending > 0 && <State of="waiting">{countText(pending)} pending</State>}
       </KeyFigure>
       <KeyFigure
-        name="Slowest group"
+        name="Busiest group"
         value={durationText(busiest.evaluationTime * 1000)}
         suffix={`of ${durationText(busiest.interval * 1000)}`}
       >

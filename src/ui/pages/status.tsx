@@ -91,6 +91,9 @@ function Queries() {
   )
 }
 
+/** The link leads to the whole query. */
+const queryLengthMax = 200
+
 const QueryList = ({ queries, stop }: Readonly<{ queries: readonly QueryOfServer[]; stop: ((id: number) => void) | null }>) => (
   <List class={styles.queries}>
     {queries.map(({ id, query, startedAt, tookMs, client }) => (
@@ -98,7 +101,7 @@ const QueryList = ({ queries, stop }: Readonly<{ queries: readonly QueryOfServer
         <b class="number">{durationText(tookMs)}</b>
         <a href={queryLink(query)}>
           <code>
-            <Highlighted text={query} language="promql" />
+            <Highlighted text={query.length > queryLengthMax ? `${query.slice(0, queryLengthMax)} …` : query} language="promql" />
           </code>
         </a>
         <span class={styles.origin}>

@@ -12,7 +12,7 @@ import { classes } from '../design/classes.ts'
 import { Icon } from '../design/icon.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { Long } from '../design/labels.tsx'
-import { bytesText, clockText, countText, roughly, timeText } from '../text.ts'
+import { bytesText, clockText, countText, roughly } from '../text.ts'
 import { CountList, selectorOf } from './storage/cardinality-lists.tsx'
 import { DropRule, isUnused, MetricUses, UseMark } from './explore/metric-use.tsx'
 import { ScopeLink, type Scope } from '../parts/scope-link.tsx'
@@ -167,7 +167,7 @@ function Figures({ counts, growth, isTop }: Readonly<{ counts: TsdbStatusData; g
       {isTop && !isTenant && <KeyFigure name="Label pairs" value={countText(head.numLabelPairs)} />}
       {isTop && head.maxTime > 0 && (
         <KeyFigure name="Samples in memory" value={roughly(head.maxTime - head.minTime)}>
-          since {timeText(head.minTime)}
+          since {clockText(head.minTime)}
         </KeyFigure>
       )}
     </KeyFigures>

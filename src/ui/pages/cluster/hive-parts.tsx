@@ -6,7 +6,7 @@ import { State } from '../../design/state.tsx'
 import { Table } from '../../design/table.tsx'
 import { useChoices } from '../../navigation/address.ts'
 import { ShareBar } from '../../parts/share-bar.tsx'
-import { bytesText, countText, durationText } from '../../text.ts'
+import { bytesText, countText, roughly } from '../../text.ts'
 import { isDown, lagText, type ShardHealth } from './hive-health.ts'
 import styles from './hive.module.css'
 
@@ -24,7 +24,7 @@ export const Nodes = ({ status, replicas }: Props) => (
             <div>
               <b class="name">{name}</b>
               <State of={kind} isBadge>
-                {isDown(node) ? `unresponsive for ${durationText(node.silentSeconds * 1000)}` : state === 'member' ? 'up' : state}
+                {isDown(node) ? `down for ${roughly(node.silentSeconds * 1000)}` : state === 'member' ? 'up' : state}
               </State>
             </div>
             <p class="quiet small name">{[address, zone && `zone ${zone}`].filter(Boolean).join(', ')}</p>
@@ -64,19 +64,18 @@ export const Nodes = ({ status, replicas }: Props) => (
 
 export function Moves({ status, replicas }: Props) {
   const numberOf = new Map(status.nodes.map(({ name, number }) => [name, number]))
-  const moves = status.shards.flatMap(({ copying, ready }, shard) => copying.map((node) => ({ shard, node, from: ready })))
+  const moves = status.shards.flatMap(({ copying }, shard) => copying.map((node) => ({ shard, node })))
   if (moves.length === 0 && status.settled) return null
   return (
     <section>
       <h2>Rebalancing</h2>
       {moves.length > 0 && (
-        <Table columns={['Shard', 'From', 'To', 'Progress']}>
-          {moves.map(({ shard, node, from }) => {
+        <Table columns={['Shard', 'New replica on', 'Progress']}>
+          {moves.map(({ shard, node }) => {
             const replica = replicas.find((one) => one.shard === shard && one.node === numberOf.get(node))
             return (
               <tr key={`${shard} ${node}`}>
                 <td>{shard}</td>
-                <td class="name">{from[0] ?? '–'}</td>
                 <td class="name">{node}</td>
                 <td class={styles.progress}>
                   {replica !== undefined && replica.bytesAll > 0 ? (

@@ -125,6 +125,6 @@ const defaults: Readonly<Record<string, unknown>> = { separator: ';', replacemen
 
 const ruleText = (rule: Readonly<Record<string, unknown>>): string =>
   Object.entries(rule)
-    .filter(([name, value]) => value !== '' && value !== 0 && value !== null && defaults[name] !== value)
+    .filter(([name, value]) => String(value) !== '' && value !== 0 && value !== null && defaults[name] !== value)
     .map(([name, value]) => `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`)
     .join('\n')
