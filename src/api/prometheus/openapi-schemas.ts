@@ -155,6 +155,7 @@ export const parts: Readonly<Record<string, Schema>> = {
     lastScrape: dateTime,
     lastScrapeDuration: seconds,
     ...health,
+    'pausedUntil?': dateTime,
   }),
   TargetsOverview: record({
     counts: record({ up: integer, down: integer, unknown: integer }),

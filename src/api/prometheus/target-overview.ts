@@ -52,11 +52,12 @@ export async function targetsOverview(
   }
 }
 
-const targetData = ({ scrapeUrl, labels, lastError, lastScrapeMs, lastScrapeDurationMs, health }: ActiveTarget) => ({
+const targetData = ({ scrapeUrl, labels, lastError, lastScrapeMs, lastScrapeDurationMs, health, pausedUntilMs }: ActiveTarget) => ({
   scrapeUrl,
   labels: labelsToObject(labels),
   lastError,
   lastScrape: timeText(lastScrapeMs),
   lastScrapeDuration: lastScrapeDurationMs / 1000,
   health,
+  ...(pausedUntilMs !== undefined && { pausedUntil: timeText(pausedUntilMs) }),
 })
