@@ -40,7 +40,7 @@ export default function TargetsPage() {
     <>
       <PageHeader title="Targets" />
       <div class="bar">
-        <Filter value={search} set={setSearch} what="targets" placeholder="Filter by endpoint, label or error" isWide />
+        <Filter value={search} set={setSearch} what="targets" placeholder="Filter by endpoint, label or error" />
         <Chips
           chips={[
             { value: 'down', name: 'Down', count: counts.down },
