@@ -42,7 +42,7 @@ export function Navigation({ links, here, openPalette, openPreferences, account 
       <span class={styles.problems}>
         <Counts of="alerts" counts={counts} />
       </span>
-      <Button class={styles.search} icon={Search} label="Go to" aria-keyshortcuts="Control+K" onClick={openPalette}>
+      <Button class={styles.search} icon={Search} label="Go to … Ctrl K" aria-keyshortcuts="Control+K" onClick={openPalette}>
         <span>Go to …</span> <kbd>Ctrl K</kbd>
       </Button>
       <Button
