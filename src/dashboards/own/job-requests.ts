@@ -1,22 +1,16 @@
 // The first row of a job's dashboard: the rate, errors and duration of its requests, if the names of its metrics reveal them.
 import type { Metric } from '../../../protocols/http/metric-types.ts'
+import { countSuffix, durationSuffix, failures, failureWords, requestRank } from '../../../protocols/http/request-metrics.ts'
 import { graph, type Row } from './build.ts'
 import { aggregated, isStatus, labelText, meanOf, quantileOf, rateOf, withLabels } from './job-metrics.ts'
 import type { JobMetrics, LabelledMetric } from './job-metrics.ts'
 
-const countSuffix = /[_.](requests?|responses?|calls|handled)(_count)?(_total)?$/
-const durationSuffix = /[_.](((requests?|responses?|calls?|handling)([_.](duration|latency|time))?|(?<=server[_.])duration)_(milli)?seconds|request\.duration)$/ // prettier-ignore
 const errorSuffix = /[_.](requests?_)?(errors|failures|failed)_total$/
 
-/** Values of a status label that mean a failure of the server: in HTTP, in gRPC, and in words. */
-const failures = '5..|Unknown|DeadlineExceeded|Unimplemented|Internal|Unavailable|DataLoss'
-const failureWords = '(?i).*(error|fail).*'
 /** Values by which a label shows that it is about success, even before the first failure. */
 const knownStatus = /^([1-5](\d\d|xx)|OK)$/
 const knownWord = /^(ok|success(ful)?|succeeded)$|error|fail/i
 
-/** The requests that a program serves come before those that it sends. */
-const rankOf = ({ name }: Metric): number => (/client|upstream|outgoing/.test(name) ? 2 : /http|grpc|server/.test(name) ? 0 : 1)
 const candidatesMax = 5
 
 /** Null if no metric is about requests. */
@@ -24,7 +18,7 @@ export async function requestsRow(job: string, metrics: readonly Metric[], sourc
   const isCount = ({ name, type }: Metric): boolean => type === 'counter' && countSuffix.test(name)
   const isDuration = ({ name, type }: Metric): boolean => (type === 'histogram' || type === 'summary') && durationSuffix.test(name)
   const prefixOf = (metric: Metric): string => metric.name.replace(isDuration(metric) ? durationSuffix : countSuffix, '')
-  const candidates = metrics.filter((one) => isCount(one) || isDuration(one)).sort((a, b) => rankOf(a) - rankOf(b))
+  const candidates = metrics.filter((one) => isCount(one) || isDuration(one)).sort((a, b) => requestRank(a.name) - requestRank(b.name))
   for (const [prefix, own] of [...Map.groupBy(candidates, prefixOf)].slice(0, candidatesMax)) {
     // A histogram counts its observations too, and may be the only metric with the status
     const ordered = [...own.filter(isCount), ...own.filter(isDuration)]

@@ -1,75 +1,62 @@
-// A small graph without axes, for lists. Its data is requested when it comes into view.
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+// A small graph with its last value, for lists. Its data is requested when it comes into view.
+import { useMemo } from 'preact/hooks'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
-import { nowMs } from '../server/clock.ts'
+import { useInView } from '../dashboard/in-view.ts'
+import { State } from '../design/state.tsx'
+import { callApi, gapsIn } from '../server/api.ts'
+import { useGaps, useLoadState } from '../server/load.ts'
+import { tickTexts } from '../text.ts'
 import { largest, smallest } from './extremes.ts'
-import { useApiState } from '../server/load.ts'
+import { timesOfQuery, type SampledRange } from './sampled-range.ts'
+import styles from './small-graph.module.css'
+import { Sparkline } from './sparkline.tsx'
 import { useUnit } from './use-unit.ts'
 import { valueText } from './values.ts'
-import { tickTexts } from '../text.ts'
-import { colorOf } from './line-colors.ts'
 
-const [width, height] = [240, 60]
-const linesMax = 20
-
-/** The lowest and the highest value of a graph, or one value if they are equal. */
-function rangeText(low: number, high: number, unit: string): string {
+/** The lowest and the highest value of a graph; '' if they read the same. */
+function extremesText(low: number, high: number, unit: string): string {
   const texts = unit === '' ? tickTexts([...new Set([low, high])]) : [low, high].map((value) => valueText(value, unit))
-  return [...new Set(texts)].join(' – ')
+  return new Set(texts).size === 1 ? '' : texts.join(' – ')
 }
 
-export function SmallGraph({ expr, rangeMs }: { expr: string; rangeMs: number }) {
-  const place = useRef<HTMLDivElement>(null)
-  const [isSeen, setSeen] = useState(false)
-  useEffect(() => {
-    const watch = new IntersectionObserver((entries) => {
-      if (entries.some((entry) => entry.isIntersecting)) setSeen(true)
-    })
-    if (place.current !== null) watch.observe(place.current)
-    return () => watch.disconnect()
-  }, [])
-  const end = useMemo(() => Math.floor(nowMs() / 1000), [expr, rangeMs])
-  const { answer, problem } = useApiState<SeriesData>(isSeen ? 'api/v1/query_range' : '', {
-    query: expr,
-    start: String(end - rangeMs / 1000),
-    end: String(end),
-    step: String(Math.max(15, Math.round(rangeMs / 1000 / 60))),
-    limit: String(linesMax),
-  })
-  const unit = useUnit(isSeen ? [expr] : [])
-  const lines = (answer?.data.result ?? []).map(({ values = [] }) =>
-    values.map(([time, text]) => [time, Number(text)] as const).filter(([, value]) => Number.isFinite(value)),
-  )
-  const values = lines.flat().map(([, value]) => value)
+/** @param expr returns one series. */
+export function SmallGraph({ expr, range }: { expr: string; range: SampledRange }) {
+  const { place, isInView } = useInView()
+  const parameters = { query: expr, ...timesOfQuery(range) }
+  const load = (signal: AbortSignal) => callApi<SeriesData>('api/v1/query_range', parameters, signal)
+  const { answer, problem } = useLoadState(JSON.stringify(parameters), load, { isPaused: !isInView })
+  useGaps(useMemo(() => gapsIn(answer?.warnings ?? []), [answer]))
+  const unit = useUnit(isInView || answer !== null ? [expr] : [])
+  const points = (answer?.data.result[0]?.values ?? []).filter(([, value]) => Number.isFinite(Number(value)))
+  const values = points.map(([, value]) => Number(value))
   const [low, high] = [smallest(values), largest(values)]
-  const x = (time: number): number => ((time - (end - rangeMs / 1000)) / (rangeMs / 1000)) * width
-  const y = (value: number): number => (high === low ? height / 2 : height - 3 - ((value - low) / (high - low)) * (height - 6))
+  // A constant lies in the middle, and zero at the lower edge
+  const margin = (high - low) / 4 || Math.abs(low) || 1
   return (
-    <div ref={place} class="small-graph">
+    <figure ref={place} class={styles.graph}>
       {values.length > 0 ? (
         <>
-          <svg viewBox={`0 0 ${width} ${height}`} preserveAspectRatio="none" aria-hidden="true">
-            {lines.map((line, i) => (
-              <polyline
-                key={i}
-                // a single point would not be visible
-                points={(line.length === 1 ? [-1, 1].map((side) => [line[0]![0] + (side * rangeMs) / 1e5, line[0]![1]] as const) : line)
-                  .map(([time, value]) => `${x(time).toFixed(1)},${y(value).toFixed(1)}`)
-                  .join(' ')}
-                fill="none"
-                stroke={colorOf(i)}
-                stroke-width="1.5"
-                vector-effect="non-scaling-stroke"
-              />
-            ))}
-          </svg>
-          <span class="quiet small">{rangeText(low, high, unit)}</span>
+          <figcaption>
+            <b title="The last value in the time range">{valueText(values.at(-1)!, unit)}</b>
+            <span title="The lowest and the highest value">{extremesText(low, high, unit)}</span>
+          </figcaption>
+          <Sparkline
+            points={points}
+            range={range}
+            low={low < 0 ? low - margin : Math.max(0, low - margin)}
+            high={high === low ? high + margin : high}
+            text={(value) => valueText(value, unit)}
+          />
         </>
+      ) : problem !== '' ? (
+        <p>
+          <State of="bad">{problem}</State>
+        </p>
+      ) : answer === null ? (
+        isInView && <p class="late">Loading …</p>
       ) : (
-        <span class={`small ${problem === '' ? 'quiet' : 'problem'}`}>
-          {problem || (answer === null ? isSeen && 'Loading …' : 'No samples in this time range')}
-        </span>
+        <p>No data in this time range</p>
       )}
-    </div>
+    </figure>
   )
 }

@@ -1,7 +1,8 @@
 // /dashboards: all dashboards of this server by folder, with filters for titles and tags.
+import { Boxes, Folder, LayoutDashboard, Plus, SearchX, Upload } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { DashboardList, ListedDashboard } from '../../../protocols/http/dashboards.ts'
-import { useChoices, useParameter } from '../navigation/address.ts'
+import { go, useChoices, useParameter } from '../navigation/address.ts'
 import { editsDashboards, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
@@ -9,8 +10,15 @@ import { Button } from '../design/button.tsx'
 import { Chips, Filter } from '../design/choices.tsx'
 import { matches, countText } from '../text.ts'
 import { SwitchedOff } from '../parts/switched-off.tsx'
+import { Summary } from '../design/disclosure.tsx'
+import { Empty } from '../design/empty.tsx'
+import { Icon } from '../design/icon.tsx'
+import { Notice } from '../design/notice.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import styles from './dashboards/dashboard-list.module.css'
 
-const tagsMax = 20
+const tagsMax = 12
+const isOfJob = ({ uid }: ListedDashboard): boolean => uid.startsWith('job:')
 
 export default function DashboardsPage() {
   const [search, setSearch] = useParameter('search')
@@ -24,30 +32,30 @@ export default function DashboardsPage() {
   const chips = [...counts]
     .map(([value, some]) => ({ value, name: value.slice(0, 60), count: some.length }))
     .sort((a, b) => b.count - a.count)
-  const folders = [...Map.groupBy(shown, ({ folder }) => folder)].sort(([a], [b]) => a.localeCompare(b))
+  // Users' own dashboards come first, and the many generated ones of jobs last
+  const rankOf = (some: readonly ListedDashboard[]): number => Number(some.every(({ isOwn }) => isOwn)) + Number(some.every(isOfJob))
+  const folders = [...Map.groupBy(shown, ({ folder }) => folder)].sort(
+    ([a, inA], [b, inB]) => rankOf(inA) - rankOf(inB) || a.localeCompare(b),
+  )
   const problems = answer?.data.problems ?? []
   return (
     <>
-      <div class="bar">
-        <h1>Dashboards</h1>
-        <Filter value={search} set={setSearch} what="dashboards by title, folder or tag" />
-        <span class="hint">{answer !== null && `${countText(shown.length)} ${shown.length === 1 ? 'dashboard' : 'dashboards'}`}</span>
-        {mayEdit && <Create />}
-        <SwitchedOff feature="Editing dashboards" />
+      <PageHeader title="Dashboards">{mayEdit && <Create />}</PageHeader>
+      <div class="bar" data-undimmed>
+        <Filter value={search} set={setSearch} what="dashboards by title, folder or tag" placeholder="Filter by title, folder or tag" />
+        {(chips.length > 1 || tags.length > 0) && (
+          <Chips chips={chips.filter(({ value }, i) => i < tagsMax || tags.includes(value))} chosen={tags} choose={toggleTag} />
+        )}
       </div>
-      {chips.length > 1 && (
-        <div class="bar">
-          <Chips
-            chips={[...chips.slice(0, tagsMax), ...chips.slice(tagsMax).filter(({ value }) => tags.includes(value))]}
-            chosen={tags}
-            choose={toggleTag}
-          />
-        </div>
-      )}
+      {problems.length > 0 && <Problems problems={problems} />}
       {folders.map(([folder, some]) => (
-        <section key={folder}>
-          {(folder !== '' || folders.length > 1) && <h2>{folder || 'In no folder'}</h2>}
-          <ul class="cards dashboards">
+        <section key={folder} class={styles.folder}>
+          {(folder !== '' || folders.length > 1) && (
+            <h2>
+              <Icon of={Folder} /> {folder || 'General'} <small>{countText(some.length)}</small>
+            </h2>
+          )}
+          <ul>
             {some
               .toSorted((a, b) => a.title.localeCompare(b.title))
               .map((one) => (
@@ -56,52 +64,66 @@ export default function DashboardsPage() {
           </ul>
         </section>
       ))}
-      {answer !== null && shown.length === 0 && (
-        <p class="empty">
-          {all.length === 0 ? 'There are no dashboards yet. --web.dashboards names a directory of them.' : 'No dashboard fits.'}
-        </p>
-      )}
-      {problems.length > 0 && (
-        <details>
-          <summary>{countText(problems.length)} files with problems</summary>
-          <ul>
-            {problems.slice(0, 500).map(({ file, problem: text }, i) => (
-              <li key={i}>
-                <b class="name">{file}</b>: {text}
-              </li>
-            ))}
-          </ul>
-        </details>
-      )}
+      {answer !== null &&
+        shown.length === 0 &&
+        (all.length === 0 ? (
+          <Empty icon={LayoutDashboard} title="No dashboards yet">
+            Start the server with <code>--web.dashboards</code> to read a directory of Grafana dashboards.
+          </Empty>
+        ) : (
+          <Empty icon={SearchX} title="No dashboard matches the filter">
+            <Button onClick={() => go('dashboards')}>Show all</Button>
+          </Empty>
+        ))}
+      <SwitchedOff feature="Editing dashboards" />
     </>
   )
 }
+
+const Problems = ({ problems }: Pick<DashboardList, 'problems'>) => (
+  <Notice>
+    <details>
+      <Summary>
+        {countText(problems.length)} {problems.length === 1 ? 'file' : 'files'} with problems
+      </Summary>
+      <ul>
+        {problems.slice(0, 500).map(({ file, problem }, i) => (
+          <li key={i}>
+            <b>{file}</b>: {problem}
+          </li>
+        ))}
+      </ul>
+    </details>
+  </Notice>
+)
 
 function Create() {
   const [wanted, setWanted] = useState<'NewDashboard' | 'ImportDashboard' | null>(null)
   const dialogs = useLater(wanted !== null, () => import('../dashboard/editing/create.tsx'))
   const Dialog = wanted === null ? undefined : dialogs?.[wanted]
   return (
-    <div class="links push">
-      <Button onClick={() => setWanted('ImportDashboard')}>Import</Button>
-      <Button kind="primary" onClick={() => setWanted('NewDashboard')}>
+    <>
+      <Button icon={Upload} onClick={() => setWanted('ImportDashboard')}>
+        Import
+      </Button>
+      <Button kind="primary" icon={Plus} onClick={() => setWanted('NewDashboard')}>
         New dashboard
       </Button>
       {Dialog !== undefined && <Dialog close={() => setWanted(null)} />}
-    </div>
+    </>
   )
 }
 
-function Entry({ dashboard: { uid, title, tags, panels, drawn } }: { dashboard: ListedDashboard }) {
+function Entry({ dashboard }: { dashboard: ListedDashboard }) {
+  const { uid, title, tags, panels, drawn } = dashboard
+  const size = `${drawn === panels ? '' : `${drawn} of `}${panels} ${panels === 1 ? 'panel' : 'panels'}`
   return (
-    <li>
-      <a class="name" href={`dashboard?${new URLSearchParams({ uid }).toString()}`}>
-        {title}
-      </a>
-      <span class="quiet small">
-        {panels === 0 ? 'made of its metrics' : drawn === panels ? `${panels} panels` : `${drawn} of ${panels} panels`}
+    <li class={styles.entry}>
+      <Icon of={isOfJob(dashboard) ? Boxes : LayoutDashboard} />
+      <a href={`dashboard?${new URLSearchParams({ uid }).toString()}`}>{title}</a>
+      <span>
+        {isOfJob(dashboard) ? 'Generated from its metrics' : [size, ...(tags.length > 0 ? [tags.slice(0, 6).join(', ')] : [])].join(' · ')}
       </span>
-      <span class="quiet small name push">{tags.slice(0, 6).join(', ')}</span>
     </li>
   )
 }

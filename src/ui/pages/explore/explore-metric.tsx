@@ -1,17 +1,27 @@
 // One metric of /explore: its graph, and all labels with their values. A click groups by a label, or selects a value.
+import { Split, SquareCode, X } from 'lucide'
 import { useMemo } from 'preact/hooks'
 import type { Metric } from '../../../../protocols/http/metric-types.ts'
-import { go, useAddress, useParameter } from '../../navigation/address.ts'
+import { useParameter } from '../../navigation/address.ts'
 import { useApi } from '../../server/load.ts'
 import { matchersText, readMatchers, type Matcher } from '../../alerts/matchers.ts'
 import { expressionOf, selectorOf } from '../../queries/metrics.ts'
-import { Button } from '../../design/button.tsx'
+import { Button, LinkButton } from '../../design/button.tsx'
+import { Segments } from '../../design/choices.tsx'
+import { Icon } from '../../design/icon.tsx'
+import { Long, MetricName } from '../../design/labels.tsx'
+import { PageHeader } from '../../design/page-header.tsx'
 import { Problem } from '../../design/notice.tsx'
-import { queryLink, type LabelSet } from '../../text.ts'
+import { countText, queryLink, type LabelSet } from '../../text.ts'
 import { stepOf } from '../../graphs/resolution.ts'
 import { useQueries } from '../query/query-answers.ts'
 import { Results } from '../query/query-results.tsx'
 import { Previous } from '../../parts/load-boundary.tsx'
+import { useSampledRange } from '../../graphs/sampled-range.ts'
+import { formOf } from '../../server/api.ts'
+import { TimePicker, type RangeProps } from '../../time/time-picker.tsx'
+import { durationOf } from '../../time/times.ts'
+import styles from './explore-metric.module.css'
 
 type Vector = Readonly<{ result: readonly Readonly<{ metric: LabelSet; value: readonly [number, string] }>[] }>
 
@@ -19,17 +29,20 @@ const quantiles: Readonly<Record<string, number>> = { p50: 0.5, p90: 0.9, p99: 0
 const labelsMax = 24
 const valuesMax = 8
 
-export function OneMetric({ metric }: { metric: Metric }) {
-  const { parameters } = useAddress()
+export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric: Metric }>) {
   const [by, setBy] = useParameter('by')
   const [filter, setFilter] = useParameter('filter')
-  const [range, setRange] = useParameter('range', '1h')
   const filters = useMemo(() => readMatchers(filter) ?? [], [filter])
   const [quantile, setQuantile] = useParameter('quantile', 'p90')
   const expr = expressionOf(metric, filters, by, quantiles[quantile])
-  const rangeMs = { '6h': 21_600_000, '1d': 86_400_000, '1w': 604_800_000 }[range] ?? 3_600_000
+  const sampled = useSampledRange(range, set)
+  const [rangeMs, endMs] = [sampled.endMs - sampled.startMs, range.to === 'now' ? null : sampled.endMs]
   const stepMs = stepOf({ density: 'medium' }, rangeMs)
-  const queries = useQueries({ exprs: [expr], isRange: true, rangeMs, endMs: null, stepMs, compareMs: 0 }, false)
+  const queries = useQueries({ exprs: [expr], isRange: true, rangeMs, endMs, stepMs, compareMs: 0 }, false)
+  const times = formOf({
+    'g0.range_input': durationOf(Math.round(rangeMs / 1000) * 1000),
+    'g0.end_input': endMs === null ? [] : new Date(endMs).toISOString().slice(0, 19).replace('T', ' '),
+  })
   const labels = useApi<readonly string[]>('api/v1/labels', { 'match[]': selectorOf(metric, filters) })
   const names = (labels.answer?.data ?? []).filter((name) => name !== '__name__' && name !== 'le')
   const keep = (name: string, value: string): void =>
@@ -37,56 +50,43 @@ export function OneMetric({ metric }: { metric: Metric }) {
   const release = (gone: Matcher): void => setFilter(matchersText(filters.filter((one) => one !== gone)))
   return (
     <>
-      <div class="bar">
-        <a href="explore">‹ All metrics</a>
-        <h1 class="name">{metric.name}</h1>
-        <span class="quiet">{metric.type}</span>
-      </div>
-      <p>{metric.help}</p>
-      <section class="panel">
-        <div class="bar">
-          <code class="name">{expr}</code>
-          <a class="button push" href={queryLink(expr)}>
-            Open as a query
-          </a>
-        </div>
-        <div class="bar">
-          <span class="tabs" role="group" aria-label="Range">
-            {['1h', '6h', '1d', '1w'].map((one) => (
-              <Button key={one} aria-pressed={range === one} onClick={() => setRange(one)}>
-                {one}
-              </Button>
-            ))}
-          </span>
+      <PageHeader
+        title={<MetricName name={metric.name} />}
+        parent={{ link: 'explore', name: 'All metrics' }}
+        aside={<span class={styles.type}>{metric.type}</span>}
+        about={metric.help}
+      >
+        <TimePicker range={range} set={set} />
+      </PageHeader>
+      <section class="box">
+        <div class={styles.expression} data-undimmed>
+          <code>
+            <Long text={expr} />
+          </code>
           {metric.type === 'histogram' && (
-            <span class="tabs" role="group" aria-label="Quantile">
-              {Object.keys(quantiles).map((one) => (
-                <Button key={one} aria-pressed={quantile === one} onClick={() => setQuantile(one)}>
-                  {one}
-                </Button>
-              ))}
-            </span>
+            <Segments label="Quantile" value={quantile} choose={setQuantile} options={Object.keys(quantiles).map((one) => [one, one])} />
           )}
-          {filters.map((one) => (
-            <Button key={one.name} title="Remove this filter" onClick={() => release(one)}>
-              {matchersText([one])} ×
-            </Button>
-          ))}
-          {by !== '' && (
-            <Button title="Remove this grouping" onClick={() => setBy('')}>
-              by {by} ×
-            </Button>
-          )}
+          <LinkButton icon={SquareCode} href={`${queryLink(expr)}&${times.toString()}`}>
+            Open in Query
+          </LinkButton>
         </div>
+        {(filters.length > 0 || by !== '') && (
+          <div class="bar" data-undimmed>
+            {filters.map((one) => (
+              <Removable key={one.name} title="Remove this filter" text={matchersText([one])} remove={() => release(one)} />
+            ))}
+            {by !== '' && <Removable title="Remove this grouping" text={`Grouped by ${by}`} remove={() => setBy('')} />}
+          </div>
+        )}
         {queries.problems.map((text) => (
           <Problem key={text} text={text} />
         ))}
         {queries.isRunning && queries.answers.length === 0 && <Problem text="" waits />}
         {queries.isPrevious && <Previous what="results" />}
-        <Results isRange answers={queries.answers} isStacked={false} showsExemplars={false} zoom={() => go('explore', parameters)} />
+        <Results isRange answers={queries.answers} isStacked={false} showsExemplars={false} zoom={sampled.zoom} />
       </section>
       {names.length > 0 && <h2>Labels</h2>}
-      <div class="columns">
+      <div class={styles.labels}>
         {names.slice(0, labelsMax).map((name) => (
           <LabelValues
             key={name}
@@ -102,6 +102,12 @@ export function OneMetric({ metric }: { metric: Metric }) {
     </>
   )
 }
+
+const Removable = ({ title, text, remove }: Readonly<{ title: string; text: string; remove: () => void }>) => (
+  <Button class={styles.removable} isSmall title={title} onClick={remove}>
+    <span>{text}</span> <Icon of={X} />
+  </Button>
+)
 
 type ValuesProps = Readonly<{
   name: string
@@ -119,23 +125,32 @@ function LabelValues({ name, metric, filters, isSplit, split, keep }: ValuesProp
     limit: '1000',
   })
   const values = answer?.data.result ?? []
+  const seriesMax = Number(values[0]?.value[1])
   return (
-    <section class="box values">
-      <div class="bar">
-        <b class="name">{name}</b>
-        <span class="quiet">{answer !== null && `${values.length} ${values.length === 1 ? 'value' : 'values'}`}</span>
+    <section class={styles.values}>
+      <div>
+        <h3 class="name">{name}</h3>
+        <span class="quiet small">{answer !== null && `${countText(values.length)} ${values.length === 1 ? 'value' : 'values'}`}</span>
         {values.length > 1 && (
-          <Button class="push" aria-pressed={isSplit} onClick={split}>
-            Split
+          <Button class="push" isSmall icon={Split} aria-pressed={isSplit} aria-label={`Group by ${name}`} onClick={split}>
+            Group by
           </Button>
         )}
       </div>
       {values.slice(0, valuesMax).map(({ metric: own, value }) => (
-        <Button key={own[name]} class="value" title="Filter by this value" onClick={() => keep(name, own[name] ?? '')}>
-          <span class="name">{own[name]?.slice(0, 200) ?? '(none)'}</span> <span class="quiet">{value[1]} series</span>
+        <Button
+          key={own[name]}
+          kind="plain"
+          isSmall
+          class={styles.value}
+          style={{ '--share': `${(100 * Number(value[1])) / seriesMax}%` }}
+          title="Filter by this value"
+          onClick={() => keep(name, own[name] ?? '')}
+        >
+          <span>{own[name]?.slice(0, 200) ?? '(none)'}</span> <small>{countText(Number(value[1]))} series</small>
         </Button>
       ))}
-      {values.length > valuesMax && <p class="quiet small">{values.length - valuesMax} more</p>}
+      {values.length > valuesMax && <p class="quiet small">{countText(values.length - valuesMax)} more</p>}
     </section>
   )
 }

@@ -1,4 +1,5 @@
 // Says how to add a target to this server, with the file and the kind of reload that it was started with.
+import { Summary } from '../../design/disclosure.tsx'
 import { useFlags } from '../../server/flags.ts'
 
 const example = `scrape_configs:
@@ -12,7 +13,9 @@ export function AddTarget({ isOpen }: { isOpen: boolean }) {
   const isAutomatic = flags['config.auto-reload'] === 'true' || (flags['enable-feature'] ?? '').includes('auto-reload-config')
   return (
     <details class="box" open={isOpen}>
-      <summary>How to add a target</summary>
+      <Summary>
+        <b>How to add a target</b>
+      </Summary>
       {flags['kubernetes.monitors'] === 'true' && <p>On Kubernetes, create a ServiceMonitor or PodMonitor for it. For other targets:</p>}
       <p>
         If <code>promhive init</code> has set up this server, run <code>promhive add HOST</code> for a machine, or{' '}

@@ -5,13 +5,24 @@ import { largest } from '../../graphs/extremes.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import { commonLabels, type LabelSet } from '../../text.ts'
 import type { Row } from '../alerts/alert-rows.ts'
+import { combined, tag } from './combined-query.ts'
 
 /** Every node exporter has this series once, with only the labels of its target. */
 const marker = 'node_boot_time_seconds'
 const windowSeconds = 3600
 const seen = `count_over_time(${marker}[${windowSeconds}s])`
-const disks = '{fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660", mountpoint!~"/(run|sys|proc)($|/.*)"}'
 const diskLabels = ['device', 'device_error', 'fstype', 'mountpoint']
+
+/** @param matcher restricts them to some machines; '' for all. */
+export function usageExpressions(matcher: string): Readonly<Record<Resource, string>> {
+  const disks = `{fstype!~"tmpfs|ramfs|overlay|squashfs|nsfs|iso9660", mountpoint!~"/(run|sys|proc)($|/.*)", ${matcher}}`
+  return {
+    // `rate` would count the time before a machine's first sample as busy
+    cpu: `1 - avg without (cpu, mode) (irate(node_cpu_seconds_total{mode="idle", ${matcher}}[5m]))`,
+    memory: `1 - node_memory_MemAvailable_bytes{${matcher}} / node_memory_MemTotal_bytes{${matcher}}`,
+    disk: `topk without (${diskLabels.join()}) (1, 1 - node_filesystem_avail_bytes${disks} / (node_filesystem_size_bytes${disks} > 0))`,
+  }
+}
 
 const expressions = {
   seen,
@@ -21,17 +32,10 @@ const expressions = {
     or (up == 0 and on (job) ${seen} or up{job=~"(.*/)?node(s|.?exporter)?"} == 0)
       unless on (job) (up == 1 unless on (job, instance) ${seen})`,
   name: 'node_uname_info',
-  // `rate` would count the time before a machine's first sample as busy
-  cpu: '1 - avg without (cpu, mode) (irate(node_cpu_seconds_total{mode="idle"}[5m]))',
-  memory: '1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes',
-  disk: `topk without (${diskLabels.join()}) (1, 1 - node_filesystem_avail_bytes${disks} / (node_filesystem_size_bytes${disks} > 0))`,
+  ...usageExpressions(''),
 }
-/** The label that says which expression a series of the result comes from. */
-const tag = 'promhive_expression'
 
-export const machinesQuery = Object.entries(expressions)
-  .map(([name, expr]) => `label_replace(${expr}, "${tag}", "${name}", "", "")`)
-  .join(' or ')
+export const machinesQuery = combined(expressions)
 
 export type MachineSample = Readonly<{ metric: LabelSet; value: WireSample }>
 
@@ -58,7 +62,7 @@ export type Machine = {
 
 const otherLabels = new Set([tag, '__name__', '__type__', '__unit__', 'cpu', 'mode', ...diskLabels])
 const targetLabels = (labels: LabelSet): LabelSet => Object.fromEntries(Object.entries(labels).filter(([name]) => !otherLabels.has(name)))
-const keyOf = (labels: LabelSet): string => JSON.stringify(targetLabels(labels))
+export const keyOf = (labels: LabelSet): string => JSON.stringify(targetLabels(labels))
 const instanceOf = (labels: LabelSet): string => labels['instance'] ?? labels['job'] ?? ''
 
 /** The host in `web1`, `web1:8080`, `[::1]:8080` or `https://web1/health`. */

@@ -1,38 +1,37 @@
 // The table of machines on the overview. A server without node exporters shows nothing.
 import { useMemo, useState } from 'preact/hooks'
-import { useChoices, useParameter } from '../../navigation/address.ts'
-import { formOf } from '../../server/api.ts'
 import { printFilter } from '../../dashboard/variables/filters.ts'
-import { useApiState } from '../../server/load.ts'
-import { Button } from '../../design/button.tsx'
 import { Chips, Choice, Filter, stateChips } from '../../design/choices.tsx'
 import { Labels } from '../../design/labels.tsx'
-import { matches, alertLink, countText } from '../../text.ts'
 import { State } from '../../design/state.tsx'
-import { LoadBoundary } from '../../parts/load-boundary.tsx'
-import type { Row } from '../alerts/alert-rows.ts'
-import {
-  alertLevel,
-  byName,
-  hostOf,
-  machinesOf,
-  machinesQuery,
-  resources,
-  type Machine,
-  type MachineSample,
-  type Resource,
-} from './machine-rows.ts'
+import type { Point } from '../../graphs/columns.ts'
+import type { SampledRange } from '../../graphs/sampled-range.ts'
+import { Sparkline } from '../../graphs/sparkline.tsx'
+import { useChoices, useParameter } from '../../navigation/address.ts'
 import { WithoutRows } from '../../parts/without-rows.tsx'
+import { formOf } from '../../server/api.ts'
+import { isReliable, useApiState } from '../../server/load.ts'
+import { alertLink, countText, matches } from '../../text.ts'
+import type { Row } from '../alerts/alert-rows.ts'
+import { anyOf } from './combined-query.ts'
+import { alertLevel, byName, hostOf, keyOf, machinesOf, machinesQuery, resources, usageExpressions } from './machine-rows.ts'
+import type { Machine, MachineSample, Usage } from './machine-rows.ts'
+import styles from './overview-machines.module.css'
+import { NoRows, OverviewSection } from './section.tsx'
+import { ShowMore, sparklinesMax, Trend, TrendTable, useTrends } from './trends.tsx'
 
 const [firstRows, moreRows] = [10, 500]
 const alertsMax = 2
 const titles = { cpu: 'CPU', memory: 'Memory', disk: 'Fullest disk' } as const
 const stateNames = { down: 'Down', missing: 'No data', up: 'Up' }
+const percentText = (ratio: number): string => `${Math.round(Math.max(0, ratio) * 100)}%`
 
-export function Machines({ firing }: { firing: readonly Row[] }) {
+export function useMachines(firing: readonly Row[]) {
   const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>('api/v1/query', { query: machinesQuery }, 15_000)
-  const { answer } = loaded
-  const all = useMemo(() => machinesOf(answer?.data.result ?? [], firing), [answer, firing])
+  return { loaded, all: useMemo(() => machinesOf(loaded.answer?.data.result ?? [], firing), [loaded.answer, firing]) }
+}
+
+export function Machines({ loaded, all, range }: ReturnType<typeof useMachines> & Readonly<{ range: SampledRange }>) {
   const [search, setSearch] = useParameter('search')
   const [states, chooseState] = useChoices('state')
   const [order, setOrder] = useParameter('sort')
@@ -42,30 +41,28 @@ export function Machines({ firing }: { firing: readonly Row[] }) {
   const chosen = sorted(found, order).filter(({ state }) => states.length === 0 || states.includes(state))
   const foundStates = found.map(({ state }) => state)
   const chips = stateChips(stateNames, foundStates).filter(({ value, count }) => count !== 0 || states.includes(value))
+  const upText = `${countText(all.filter(({ state }) => state === 'up').length)} of ${countText(all.length)} up`
   return (
-    <section class="machines" aria-label="Machines">
-      <div class="bar">
-        <h2>Machines</h2>
-        {(all.length > firstRows || search !== '' || order !== '' || states.length > 0) && (
-          <>
-            <Chips chips={chips} chosen={states} choose={chooseState} />
-            <Filter value={search} set={setSearch} what="machines" />
-            <label class="push">
-              Sort by{' '}
-              <Choice value={order} choose={setOrder} options={[['', 'Worst first'], ['name', 'Name'], ...Object.entries(titles)]} />
-            </label>
-          </>
-        )}
-      </div>
-      <LoadBoundary of={[loaded]} />
-      {chosen.length > 0 && <MachineTable machines={chosen.slice(0, rowsMax)} />}
-      {chosen.length === 0 && <p class="hint">No machine matches the filter.</p>}
-      {chosen.length > rowsMax && (
-        <p>
-          <Button onClick={() => setRowsMax(rowsMax + moreRows)}>Show {countText(Math.min(moreRows, chosen.length - rowsMax))} more</Button>
-        </p>
+    <OverviewSection title="Machines" aside={isReliable(loaded) && upText} of={[loaded]}>
+      {(all.length > firstRows || search !== '' || order !== '' || states.length > 0) && (
+        <div class={styles.filters} data-undimmed>
+          <Filter value={search} set={setSearch} what="machines" />
+          <Chips chips={chips} chosen={states} choose={chooseState} />
+          <Choice
+            aria-label="Sort by"
+            value={order}
+            choose={setOrder}
+            options={[['', 'Worst first'], ['name', 'Name'], ...Object.entries(titles)]}
+          />
+        </div>
       )}
-    </section>
+      {chosen.length > 0 ? (
+        <MachineTable machines={chosen.slice(0, rowsMax)} range={range} />
+      ) : (
+        <NoRows>No machine matches the filter.</NoRows>
+      )}
+      <ShowMore count={Math.min(moreRows, chosen.length - rowsMax)} show={() => setRowsMax(rowsMax + moreRows)} />
+    </OverviewSection>
   )
 }
 
@@ -78,64 +75,74 @@ function sorted(machines: readonly Machine[], order: string): readonly Machine[]
   return order === 'name' ? machines.toSorted(byName) : machines
 }
 
-function MachineTable({ machines }: { machines: readonly Machine[] }) {
+function MachineTable({ machines, range }: { machines: readonly Machine[]; range: SampledRange }) {
+  const instances = machines.slice(0, sparklinesMax).map(({ labels }) => labels['instance'] ?? '')
+  const trends = useTrends(usageExpressions(anyOf('instance', instances)), range)
+  const byMachine = resources.map((resource) => Map.groupBy(trends(resource), ({ metric }) => keyOf(metric)))
   return (
-    <table>
-      <thead>
-        <tr>
-          {['Machine', 'State', ...Object.values(titles), 'Alerts'].map((title) => (
-            <th key={title}>{title}</th>
-          ))}
+    <TrendTable columns={['Machine', ...Object.values(titles)]}>
+      {machines.map((machine) => (
+        <tr key={machine.key}>
+          <MachineName machine={machine} />
+          {machine.state === 'up' ? (
+            resources.map((resource, i) => (
+              <UsageCell
+                key={resource}
+                usage={machine.usage[resource]}
+                // The fullest disk may have been another one earlier, which is another series
+                points={byMachine[i]!.get(machine.key)?.flatMap(({ values = [] }) => values)}
+                range={range}
+              />
+            ))
+          ) : (
+            <td colSpan={resources.length}>
+              <Absence machine={machine} />
+            </td>
+          )}
         </tr>
-      </thead>
-      <tbody>
-        {machines.map((machine) => (
-          <MachineRow key={machine.key} machine={machine} />
-        ))}
-      </tbody>
-    </table>
+      ))}
+    </TrendTable>
   )
 }
 
-function MachineRow({ machine }: { machine: Machine }) {
-  const { instance, hostname, distinction, state, alerts } = machine
+const Absence = ({ machine: { state, instance } }: { machine: Machine }) =>
+  state === 'down' ? (
+    <a href={`targets?${formOf({ search: instance }).toString()}`} title="Show the error">
+      <State of="bad" isBadge children="down" />
+    </a>
+  ) : (
+    <State of="off" isBadge children="no data" />
+  )
+
+function MachineName({ machine: { instance, hostname, distinction, alerts } }: { machine: Machine }) {
   const filters = Object.entries(distinction).map(([label, value]) => printFilter({ label, operator: '=', value }))
-  const search = formOf({ search: instance }).toString()
   return (
-    <tr>
-      <th scope="row">
-        <a href={`dashboard?${formOf({ uid: 'promhive-machine', 'var-instance': instance, 'var-filters': filters }).toString()}`}>
-          {instance || 'unnamed'}
-        </a>{' '}
-        {!instance.startsWith(hostname) && <span class="quiet">{hostname}</span>} {filters.length > 0 && <Labels labels={distinction} />}
-      </th>
-      <td>
-        {state === 'up' && <State of="good">up</State>}
-        {state === 'missing' && <State of="off">no data</State>}
-        {state === 'down' && (
-          <a href={`targets?${search}`} title="Show the error">
-            <State of="bad">down</State>
-          </a>
-        )}
-      </td>
-      {resources.map((resource) => (
-        <UsageCell key={resource} machine={machine} resource={resource} />
-      ))}
-      <td>
-        {alerts.slice(0, alertsMax).map((row, i) => (
-          <a key={i} href={alertLink(row.alert.labels)}>
-            <State of={alertLevel(row)}>
-              {row.alert.labels['alertname']}
-              {sourceOf(row, instance)}
-              {row.fate !== 'active' && ` (${row.fate})`}
-            </State>
-          </a>
-        ))}
-        {alerts.length > alertsMax && (
-          <a href={`alerts?${formOf({ search: hostOf(instance) }).toString()}`}>{countText(alerts.length - alertsMax)} more</a>
-        )}
-      </td>
-    </tr>
+    <th scope="row" class={styles.machine}>
+      <a href={`dashboard?${formOf({ uid: 'promhive-machine', 'var-instance': instance, 'var-filters': filters }).toString()}`}>
+        {instance || 'unnamed'}
+      </a>{' '}
+      {!instance.startsWith(hostname) && <small>{hostname}</small>} {filters.length > 0 && <Labels labels={distinction} />}
+      {alerts.length > 0 && (
+        <ul aria-label="Alerts">
+          {alerts.slice(0, alertsMax).map((row, i) => (
+            <li key={i}>
+              <a href={alertLink(row.alert.labels)}>
+                <State of={alertLevel(row)}>
+                  {row.alert.labels['alertname']}
+                  {sourceOf(row, instance)}
+                  {row.fate !== 'active' && ` (${row.fate})`}
+                </State>
+              </a>
+            </li>
+          ))}
+          {alerts.length > alertsMax && (
+            <li>
+              <a href={`alerts?${formOf({ search: hostOf(instance) }).toString()}`}>{countText(alerts.length - alertsMax)} more</a>
+            </li>
+          )}
+        </ul>
+      )}
+    </th>
   )
 }
 
@@ -143,16 +150,12 @@ function MachineRow({ machine }: { machine: Machine }) {
 const sourceOf = ({ alert: { labels } }: Row, instance: string): string =>
   (labels['instance'] ?? instance) === instance ? '' : ` in ${labels['job'] ?? labels['instance']!}`
 
-function UsageCell({ machine, resource }: { machine: Machine; resource: Resource }) {
-  const usage = machine.usage[resource]
-  if (usage === undefined) return <td class="usage">{machine.state === 'up' && '–'}</td>
-  const percent = `${Math.round(usage.ratio * 100)}%`
-  return (
-    <td class={`usage ${usage.level}`} title={usage.mountpoint}>
-      {usage.level === 'good' ? percent : <State of={usage.level}>{percent}</State>} <span class="quiet">{usage.mountpoint}</span>
-      <span class="track">
-        <i style={{ width: percent }} />
-      </span>
-    </td>
-  )
-}
+type CellProps = Readonly<{ usage: Usage | undefined; points: readonly Point[] | undefined; range: SampledRange }>
+
+const UsageCell = ({ usage, points, range }: CellProps) => (
+  <td>
+    <Trend value={usage === undefined ? '–' : percentText(usage.ratio)} level={usage?.level} note={usage?.mountpoint}>
+      {points && <Sparkline points={points} range={range} high={1} level={usage?.level} text={percentText} />}
+    </Trend>
+  </td>
+)

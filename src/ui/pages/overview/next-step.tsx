@@ -1,9 +1,13 @@
 // The first thing that a server still lacks: something to monitor, a rule, an Alertmanager, or a receiver.
+import { Check } from 'lucide'
 import type { ComponentChildren } from 'preact'
+import { Icon } from '../../design/icon.tsx'
 import { hasAlertmanager, showsAlertmanager, useFlags } from '../../server/flags.ts'
 import { useApi } from '../../server/load.ts'
+import styles from './overview-next-step.module.css'
+import { ownJobs } from './service-rows.ts'
 
-const ownJobs = ['prometheus', 'promhive', 'alertmanager']
+const steps = ['Monitor something', 'Add an alert', 'Get notified'] as const
 
 export function NextStep({ targets, hasRules }: { targets: number; hasRules: boolean }) {
   const flags = useFlags()
@@ -20,28 +24,28 @@ export function NextStep({ targets, hasRules }: { targets: number; hasRules: boo
   // Samples may also arrive by remote write, without any target
   if (targets <= 1 && jobs!.every((job) => ownJobs.includes(job)))
     return (
-      <Step title="monitor something">
+      <Step title="Monitor something">
         Run <code>promhive init</code> in an empty directory. It finds the exporters on this machine, writes the first alerts, and prints
         the command to start with. Or <a href="targets">add a target</a> yourself.
       </Step>
     )
   if (!hasRules)
     return (
-      <Step title="add an alert">
+      <Step title="Add an alert">
         <a href={`draft?${new URLSearchParams({ name: 'TargetDown', expr: 'up == 0' }).toString()}`}>Draft one for targets that are down</a>
         , and see when it would have fired. Any other <a href="query">query</a> can become an alert, too.
       </Step>
     )
   if (external?.activeAlertmanagers.length === 0)
     return (
-      <Step title="get notified">
+      <Step title="Get notified">
         Alerts go to no Alertmanager. Start this server with <code>--alertmanager.config.file=alertmanager.yml</code>, a file that{' '}
         <code>promhive init</code> writes, or name an Alertmanager under <code>alerting</code> in the configuration.
       </Step>
     )
   if (routes?.receivers.every((receiver) => Object.keys(receiver).every((key) => !key.endsWith('_configs'))) === true)
     return (
-      <Step title="get notified">
+      <Step title="Get notified">
         No receiver in <code class="name">{flags!['alertmanager.config.file']}</code> sends anything. Give it an integration, such as{' '}
         <code>email_configs</code> or <code>slack_configs</code>, and send SIGHUP to the server.
       </Step>
@@ -49,11 +53,21 @@ export function NextStep({ targets, hasRules }: { targets: number; hasRules: boo
   return null
 }
 
-function Step({ title, children }: { title: string; children: ComponentChildren }) {
+function Step({ title, children }: { title: (typeof steps)[number]; children: ComponentChildren }) {
+  const at = steps.indexOf(title)
   return (
-    <section class="panel next-step">
-      <h2>Next step: {title}</h2>
-      <p>{children}</p>
+    <section class={styles.step}>
+      <div>
+        <h2>Next step: {title.toLowerCase()}</h2>
+        <p>{children}</p>
+      </div>
+      <ol aria-label="Setup">
+        {steps.map((step, i) => (
+          <li key={step} aria-current={i === at ? 'step' : undefined}>
+            <span data-done={i < at || undefined}>{i < at ? <Icon of={Check} /> : i + 1}</span> {step}
+          </li>
+        ))}
+      </ol>
     </section>
   )
 }

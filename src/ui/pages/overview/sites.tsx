@@ -1,13 +1,18 @@
 // Sites, from the probes of the blackbox exporter. A server without probes shows nothing.
 import { useMemo, useState } from 'preact/hooks'
 import { formOf } from '../../server/api.ts'
-import { Button } from '../../design/button.tsx'
+import { List } from '../../design/list.tsx'
 import { State } from '../../design/state.tsx'
-import { Section } from '../../parts/load-boundary.tsx'
-import { countText, durationText, queryLink, seriesText, type LabelSet } from '../../text.ts'
+import type { SampledRange } from '../../graphs/sampled-range.ts'
+import { Sparkline } from '../../graphs/sparkline.tsx'
+import { queryLink, seriesText, type LabelSet } from '../../text.ts'
 import type { MachineSample } from './machine-rows.ts'
 import { WithoutRows } from '../../parts/without-rows.tsx'
 import { useApiState } from '../../server/load.ts'
+import { anyOf, tag } from './combined-query.ts'
+import styles from './overview-sites.module.css'
+import { OverviewSection } from './section.tsx'
+import { secondsText, ShowMore, sparklinesMax, Trend, useTrends } from './trends.tsx'
 
 /** The second part finds sites that are no longer probed, for example because the exporter is down. */
 const query =
@@ -17,6 +22,8 @@ const levels = { down: 'bad', 'no data': 'off', up: 'good' } as const
 const [firstRows, moreRows] = [12, 500]
 
 export type Site = Readonly<{ labels: LabelSet; selector: string; name: string; state: keyof typeof levels; detail: string; link: string }>
+
+const selectorOf = ({ __name__: _, [tag]: __, ...labels }: LabelSet): string => seriesText(labels)
 
 function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]): Site {
   const [success, status, seconds] = ['success', 'http_status_code', 'duration_seconds'].map(
@@ -31,40 +38,50 @@ function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]
   const site = { labels: samples[0]!.metric, selector, name, link }
   if (success === undefined) return { ...site, state: 'no data', detail: '' }
   if (success === '0') return { ...site, state: 'down', detail: Number(status) > 0 ? `HTTP ${status}` : '' }
-  return { ...site, state: 'up', detail: seconds === undefined ? '' : durationText(Number(seconds) * 1000) }
+  return { ...site, state: 'up', detail: seconds === undefined ? '' : secondsText(Number(seconds)) }
 }
 
 export function useSites(isWanted = true) {
   const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>(isWanted ? 'api/v1/query' : '', { query }, 15_000)
   const all = useMemo(() => {
-    const probes = Map.groupBy(loaded.answer?.data.result ?? [], ({ metric: { __name__: _, ...labels } }) => seriesText(labels))
+    const probes = Map.groupBy(loaded.answer?.data.result ?? [], ({ metric }) => selectorOf(metric))
     const rank = ({ state }: Site): number => Object.keys(levels).indexOf(state)
     return Array.from(probes, siteOf).sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name))
   }, [loaded.answer])
   return { loaded, all }
 }
 
-export function Sites({ loaded, all }: ReturnType<typeof useSites>) {
+/** @param range adds sparklines of the response times. */
+export function Sites({ loaded, all, range }: ReturnType<typeof useSites> & Readonly<{ range?: SampledRange }>) {
   const [rowsMax, setRowsMax] = useState(firstRows)
   if (all.length === 0) return <WithoutRows title="Sites" loaded={loaded} />
   return (
-    <Section title="Sites" of={[loaded]}>
-      <ul class="cards sites">
-        {all.slice(0, rowsMax).map(({ selector, name, state, detail, link }) => (
-          <li key={selector} class={state === 'down' ? 'firing' : ''}>
-            <State of={levels[state]}>{state}</State>
-            <a class="name" href={link} title={selector}>
-              {name}
-            </a>
-            <span class="quiet push">{detail}</span>
-          </li>
-        ))}
-      </ul>
-      {all.length > rowsMax && (
-        <p>
-          <Button onClick={() => setRowsMax(rowsMax + moreRows)}>Show {countText(Math.min(moreRows, all.length - rowsMax))} more</Button>
-        </p>
-      )}
-    </Section>
+    <OverviewSection title="Sites" aside={range && 'Response time'} of={[loaded]}>
+      <SiteList sites={all.slice(0, rowsMax)} range={range} />
+      <ShowMore count={Math.min(moreRows, all.length - rowsMax)} show={() => setRowsMax(rowsMax + moreRows)} />
+    </OverviewSection>
+  )
+}
+
+function SiteList({ sites, range }: { sites: readonly Site[]; range: SampledRange | undefined }) {
+  const instances = sites.slice(0, sparklinesMax).map(({ labels }) => labels['instance'] ?? '')
+  const trends = useTrends({ seconds: `probe_duration_seconds{${anyOf('instance', instances)}}` }, range)
+  const bySite = new Map(trends('seconds').map(({ metric, values = [] }) => [selectorOf(metric), values]))
+  return (
+    <List class={styles.sites}>
+      {sites.map(({ selector, name, state, detail, link }) => (
+        <li key={selector}>
+          <State of={levels[state]} isBadge children={state} />
+          <a class="name" href={link} title={selector}>
+            {name}
+          </a>
+          <Trend value={detail}>
+            {range && bySite.has(selector) && (
+              <Sparkline points={bySite.get(selector)!} range={range} level={levels[state]} text={secondsText} />
+            )}
+          </Trend>
+        </li>
+      ))}
+    </List>
   )
 }

@@ -1,0 +1,54 @@
+// The beginnings and ends of incidents, as entries in the overview's list of changes.
+import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
+import { levelOf } from '../../alerts/severity.ts'
+import type { StateKind } from '../../design/state.tsx'
+import { incidentLink, listLink, type Range } from '../../incidents/incident-text.ts'
+import { rangeParameters } from '../../incidents/ranges.ts'
+import { countText, roughly } from '../../text.ts'
+
+/** Reads as `subject` followed by `text`. */
+export type Change = Readonly<{ atMs: number; level: StateKind; subject: string; text: string; detail: string; link: string }>
+
+/** Alerts with the same name that begin or end within this time are one entry, because one cause often has many alerts. */
+const togetherMs = 120_000
+
+type Event = Readonly<{ atMs: number; isEnd: boolean; incident: ListedIncident }>
+
+export function alertChanges(incidents: readonly ListedIncident[], range: Range): Change[] {
+  const events = incidents
+    .flatMap((incident): Event[] =>
+      [incident.firedMs, incident.firedMs === null ? null : incident.endMs].flatMap((atMs, i) =>
+        atMs !== null && atMs >= range.startMs && atMs <= range.endMs ? [{ atMs, isEnd: i === 1, incident }] : [],
+      ),
+    )
+    .sort((a, b) => b.atMs - a.atMs)
+  const kinds = Map.groupBy(events, ({ isEnd, incident }) => `${isEnd ? incident.endReason : 'fired'} ${incident.labels['alertname']}`)
+  return [...kinds.values()].flatMap((some) => {
+    const groups: Event[][] = []
+    for (const event of some) {
+      const group = groups.at(-1)
+      if (group !== undefined && group[0]!.atMs - event.atMs <= togetherMs) group.push(event)
+      else groups.push([event])
+    }
+    return groups.map((group) => changeOf(group, range))
+  })
+}
+
+function changeOf(group: readonly Event[], range: Range): Change {
+  const { atMs, isEnd, incident } = group[0]!
+  const { id, labels, firedMs, endReason } = incident
+  const subject = labels['alertname'] ?? 'An alert'
+  const kind = !isEnd
+    ? ({ level: levelOf(labels), text: 'started firing' } as const)
+    : endReason === 'resolved'
+      ? ({ level: 'good', text: 'resolved' } as const)
+      : ({ level: 'off', text: 'ended' } as const)
+  if (group.length > 1) {
+    const link = listLink({ search: `alertname=${JSON.stringify(subject)}`, ...rangeParameters(range) })
+    return { atMs, subject, ...kind, detail: `${countText(group.length)} alerts`, link }
+  }
+  const others = Object.entries(labels).flatMap(([name, value]) => (name === 'alertname' || name === 'severity' ? [] : [value]))
+  const where = labels['instance'] ?? others.join(', ')
+  const detail = [where, isEnd ? `after ${roughly(atMs - firedMs!)}` : ''].filter((part) => part !== '').join(' · ')
+  return { atMs, subject, ...kind, detail, link: incidentLink(id) }
+}

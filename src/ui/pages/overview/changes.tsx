@@ -1,0 +1,80 @@
+// What has changed in the time range: alerts, failed scrapes, restarts, deployments and configuration reloads, the latest first.
+import { RefreshCw } from 'lucide'
+import { useState } from 'preact/hooks'
+import type { IncidentList } from '../../../../protocols/http/incidents.ts'
+import { State } from '../../design/state.tsx'
+import { incidentsApi, inSeconds, listLink, type Range } from '../../incidents/incident-text.ts'
+import { useNearby } from '../../incidents/nearby-events.ts'
+import type { NearbyEvent } from '../../incidents/target-events.ts'
+import { formOf } from '../../server/api.ts'
+import { isReliable, useApi } from '../../server/load.ts'
+import { clockText, timeText } from '../../text.ts'
+import type { TimeRange } from '../../time/range.ts'
+import { alertChanges, type Change } from './alert-changes.ts'
+import styles from './overview-changes.module.css'
+import { NoRows, OverviewSection } from './section.tsx'
+import { ShowMore } from './trends.tsx'
+
+const [firstRows, moreRows] = [7, 50]
+const incidentsMax = 200
+/** Changes of targets are found in raw samples, which would be too many for a long range. */
+const targetHours = 3
+
+type Props = Readonly<{ chosen: TimeRange; range: Range }>
+
+export const Changes = (props: Props) => (
+  <OverviewSection title="Recent changes" aside={<a href={listLink(props.chosen)}>All incidents</a>}>
+    <ChangeList key={JSON.stringify(props.chosen)} {...props} />
+  </OverviewSection>
+)
+
+function ChangeList({ range }: Props) {
+  const ofTargets = { startMs: Math.max(range.startMs, range.endMs - targetHours * 3_600_000), endMs: range.endMs }
+  const nearby = useNearby({ id: '', labels: {} }, [ofTargets], range.endMs)
+  const incidents = useApi<IncidentList>(incidentsApi, { limit: String(incidentsMax) }, 0, inSeconds(range))
+  const [rowsMax, setRowsMax] = useState(firstRows)
+  const { related = [], elsewhere = [], notes = [], gaps = [] } = nearby.answer ?? {}
+  const all = [
+    ...alertChanges(incidents.answer?.data.incidents ?? [], range),
+    ...[...related, ...elsewhere].filter(({ link }) => link === undefined).map(targetChange),
+  ].sort((a, b) => b.atMs - a.atMs)
+  const limits = [
+    ...(ofTargets.startMs > range.startMs ? [`Changes of targets cover only the last ${targetHours} hours of the range.`] : []),
+    ...(incidents.answer?.data.next ? [`Only the latest ${incidentsMax} incidents are included.`] : []),
+    ...notes,
+  ]
+  return (
+    <>
+      {all.length > 0 ? (
+        <ol class={styles.changes}>
+          {all.slice(0, rowsMax).map((change, i) => (
+            <Entry key={i} {...change} />
+          ))}
+        </ol>
+      ) : (
+        isReliable(nearby) && gaps.length === 0 && isReliable(incidents) && <NoRows>No changes in this time range.</NoRows>
+      )}
+      <ShowMore count={Math.min(moreRows, all.length - rowsMax)} show={() => setRowsMax(rowsMax + moreRows)} />
+      {limits.length > 0 && <p class="hint small">{limits.join(' ')}</p>}
+    </>
+  )
+}
+
+function targetChange({ atMs, text, labels: { instance = '', job = '' }, level }: NearbyEvent): Change {
+  const link = `targets?${formOf({ search: instance || job }).toString()}`
+  // The text of an event begins with its target
+  return { atMs, level, subject: instance || job, text: text.replace(`${instance} (${job})`.trim(), '').trim(), detail: job, link }
+}
+
+const Entry = ({ atMs, level, subject, text, detail, link }: Change) => (
+  <li>
+    <State of={level} icon={level === 'off' ? RefreshCw : undefined} children={null} />
+    <div>
+      <a href={link}>{subject.slice(0, 200)}</a> {text.slice(0, 300)}
+      <small>{detail.slice(0, 200)}</small>
+    </div>
+    <time dateTime={new Date(atMs).toISOString()} title={timeText(atMs)}>
+      {clockText(atMs)}
+    </time>
+  </li>
+)

@@ -1,0 +1,14 @@
+// Joins expressions to one query, so that the number of the overview's requests does not depend on the number of its rows.
+import { escapedRegex } from '../../alerts/matchers.ts'
+
+/** The label that says which expression a series of the result comes from. */
+export const tag = 'promhive_expression'
+
+export const combined = (expressions: Readonly<Record<string, string>>): string =>
+  Object.entries(expressions)
+    .map(([name, expr]) => `label_replace(${expr}, "${tag}", ${JSON.stringify(name.replaceAll('$', '$$$$'))}, "", "")`)
+    .join(' or ')
+
+/** A matcher for these values. They are sorted, so that a new order of rows causes no request. */
+export const anyOf = (label: string, values: readonly string[]): string =>
+  `${label}=~${JSON.stringify([...new Set(values)].sort().map(escapedRegex).join('|'))}`

@@ -1,0 +1,81 @@
+// The alerts on the overview.
+import { useMemo } from 'preact/hooks'
+import type { HistoryResponse } from '../../../../protocols/http/decision-responses.ts'
+import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import { deliveries, lostMessages } from '../../alerts/alerts-of-alertmanager.ts'
+import { levelOf } from '../../alerts/severity.ts'
+import { useKnown } from '../../alerts/use-known.ts'
+import { State } from '../../design/state.tsx'
+import { DeadReceivers } from '../../parts/decisions.tsx'
+import { showsAlertmanager, useFlags } from '../../server/flags.ts'
+import { isReliable, useApi, useApiState } from '../../server/load.ts'
+import { countText } from '../../text.ts'
+import { AlertLines } from '../alerts/alert-lines.tsx'
+import { linesOf, rowsOf, type Row } from '../alerts/alert-rows.ts'
+import { useBegins } from '../alerts/alert-since.ts'
+import { NoRows, OverviewSection } from './section.tsx'
+
+const linesMax = 6
+
+/** The alerts of the rules, with what the Alertmanager knows of them. */
+export function useAlerts() {
+  const loaded = useApiState<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
+  const { known, sources, isAcknowledged, reload } = useKnown(useApiState)
+  const beganAt = useBegins()
+  const rules = loaded.answer?.data.groups.flatMap((group) => group.rules) ?? []
+  const all = useMemo(() => rowsOf(rules, known.alerts, beganAt, isAcknowledged), [loaded.answer, known, beganAt])
+  const firing = useMemo(() => all.filter(({ alert }) => alert.state === 'firing'), [all])
+  return { loaded, rules, sources, known, reload, all, firing }
+}
+
+type Alerts = ReturnType<typeof useAlerts>
+
+export function Firing(alerts: Alerts) {
+  const { loaded, sources, rules, all, firing } = alerts
+  const shown = useMemo(() => linesOf(firing, true).slice(0, linesMax).flat(), [firing])
+  const failing = rules.filter(({ health }) => health === 'err').length
+  const links = (
+    <>
+      {failing > 0 && (
+        <a href="rules?health=err">
+          <State of="bad">
+            {countText(failing)} of {countText(rules.length)} rules failing
+          </State>
+        </a>
+      )}
+      {firing.length > shown.length && <a href="alerts?state=firing">{countText(firing.length - shown.length)} more firing</a>}
+      {all.length > firing.length && <a href="alerts?state=pending">{countText(all.length - firing.length)} pending</a>}
+      <a href="alerts">All alerts</a>
+    </>
+  )
+  return (
+    <OverviewSection title="Alerts" aside={links} of={[loaded, ...sources]}>
+      <Lines shown={shown} {...alerts} />
+    </OverviewSection>
+  )
+}
+
+function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonly<{ shown: readonly Row[] }>) {
+  const isShown = showsAlertmanager(useFlags())
+  const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
+  const lost = useMemo(() => lostMessages(history?.data), [history])
+  // A heartbeat such as `Watchdog` fires while everything works
+  const isCalm = firing.every(({ alert }) => levelOf(alert.labels) === 'off')
+  return (
+    <>
+      <DeadReceivers history={history?.data} />
+      {isCalm && isReliable(loaded) && (
+        <NoRows>
+          {rules.length > 0 ? (
+            <State of={rules.every(({ health }) => health === 'ok') ? 'good' : 'off'}>
+              {firing.length === 0 ? 'Nothing is firing.' : 'Only informational alerts are firing.'}
+            </State>
+          ) : (
+            <State of="off">There are no alerting rules.</State>
+          )}
+        </NoRows>
+      )}
+      {shown.length > 0 && <AlertLines rows={shown} lost={lost} known={known} reload={reload} isGrouped />}
+    </>
+  )
+}

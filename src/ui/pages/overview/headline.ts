@@ -1,0 +1,48 @@
+// The first sentence of the overview. It is good news only if all data that could contradict it is complete and current.
+import type { StateKind } from '../../design/state.tsx'
+import { countText } from '../../text.ts'
+
+export type Health = Readonly<{
+  /** `uncertain`: some data has failed to load, is outdated or has gaps. */
+  data: 'reliable' | 'loading' | 'uncertain'
+  /** The levels of firing alerts, without informational ones. Suppressed alerts are `off`. */
+  alerts: readonly ('bad' | 'warning' | 'off')[]
+  rules: Readonly<{ total: number; failing: number; unevaluated: number }>
+  targets: Readonly<{ total: number; down: number; unknown: number }>
+  sites: Readonly<{ total: number; down: number; missing: number }>
+  machinesMissing: number
+  nodesUnresponsive: number
+}>
+
+export type Headline = Readonly<{ level: StateKind; text: string }>
+
+export const counted = (count: number, noun: string): string => `${countText(count)} ${noun}${count === 1 ? '' : 's'}`
+
+export function headlineOf({ data, alerts, rules, targets, sites, machinesMissing, nodesUnresponsive }: Health): Headline {
+  const problems = (
+    [
+      [alerts.length, 'alert', 'firing', alerts.includes('bad')],
+      [targets.down, 'target', 'down', true],
+      [sites.down, 'site', 'down', true],
+      [nodesUnresponsive, 'node', 'unresponsive', true],
+      [rules.failing, 'rule', 'failing', true],
+      [machinesMissing, 'machine', 'without data', false],
+      [sites.missing, 'site', 'without data', false],
+    ] as const
+  ).filter(([count]) => count > 0)
+  if (problems.length > 0) {
+    const text = problems.map(([count, noun, state]) => `${counted(count, noun)} ${state}`).join(', ')
+    return {
+      level: problems.some(([, , , isBad]) => isBad) ? 'bad' : 'warning',
+      text: data === 'uncertain' ? `${text}. Some data is missing or outdated` : text,
+    }
+  }
+  if (data === 'loading') return { level: 'off', text: 'Checking …' }
+  if (data === 'uncertain') return { level: 'warning', text: 'The state is unknown: some data is missing or outdated' }
+  if (targets.unknown > 0) return { level: 'off', text: `${counted(targets.unknown, 'target')} not scraped yet` }
+  if (rules.unevaluated > 0) return { level: 'off', text: `${counted(rules.unevaluated, 'rule')} not evaluated yet` }
+  const kinds = [...(targets.total > 0 ? ['targets'] : []), ...(sites.total > 0 ? ['sites'] : [])].join(' and ')
+  if (kinds === '')
+    return rules.total > 0 ? { level: 'good', text: 'No alerts firing' } : { level: 'off', text: 'No targets or alerts yet' }
+  return { level: 'good', text: rules.total > 0 ? `No alerts firing, all ${kinds} up` : `All ${kinds} up` }
+}

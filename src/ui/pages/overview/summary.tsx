@@ -1,0 +1,157 @@
+// The top of the overview: the headline, and the numbers behind it with their sparklines.
+import type { AlertCounts, SeriesData, TargetsOverview, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
+import { levelOf } from '../../alerts/severity.ts'
+import { Icon } from '../../design/icon.tsx'
+import { stateIcons, type StateKind } from '../../design/state.tsx'
+import type { Point } from '../../graphs/columns.ts'
+import type { SampledRange } from '../../graphs/sampled-range.ts'
+import { Sparkline } from '../../graphs/sparkline.tsx'
+import { isHive, useFlags } from '../../server/flags.ts'
+import { isReliable, useApi, type Loaded, type LoadedApi } from '../../server/load.ts'
+import { countText } from '../../text.ts'
+import { combined, tag } from './combined-query.ts'
+import type { useAlerts } from './firing.tsx'
+import { headlineOf, type Health } from './headline.ts'
+import { alertLevel } from './machine-rows.ts'
+import type { useMachines } from './machines.tsx'
+import styles from './overview-summary.module.css'
+import type { useSites } from './sites.tsx'
+import { useTrends } from './trends.tsx'
+
+const down = 'count(up) - sum(up)'
+const series = 'sum(scrape_samples_post_metric_relabeling)'
+const totalsQuery = combined({ targets: 'count(up)', down, series })
+const trendExpressions = {
+  // No alerts are zero only while there are other samples, and a gap otherwise
+  alerts: 'count by (severity) (ALERTS{alertstate="firing"}) or 0 * count(up)',
+  down,
+  sites: 'count(probe_success) - sum(probe_success)',
+  series,
+}
+
+type Props = Readonly<{
+  alerts: ReturnType<typeof useAlerts>
+  targets: LoadedApi<TargetsOverview>
+  sites: ReturnType<typeof useSites>
+  machines: ReturnType<typeof useMachines>
+  range: SampledRange
+}>
+
+export function Summary(props: Props) {
+  const { alerts, targets, sites, range } = props
+  const totals = useApi<SeriesData>('api/v1/query', { query: totalsQuery }, 10_000)
+  const hive = useApi<AlertCounts>(isHive(useFlags()) ? 'api/promhive/alert_counts' : '', {}, 10_000)
+  const trends = useTrends(trendExpressions, range)
+  const health = healthOf(props, totals, hive)
+  const { level, text } = headlineOf(health)
+  const pending = alerts.all.length - alerts.firing.length
+  const suppressed = health.alerts.filter((one) => one === 'off').length
+  const scraped = totalOf(totals, 'series')
+  return (
+    <section class={styles.summary} aria-label="Summary">
+      <div class={styles.headline} data-state={level}>
+        <Icon of={stateIcons[level]} />
+        <b role="status">{text}</b>
+        <span>Numbers are current. Graphs show the time range.</span>
+      </div>
+      <div class={styles.tiles}>
+        <Tile
+          title="Alerts firing"
+          link={health.alerts.length > 0 ? 'alerts?state=firing' : 'alerts'}
+          count={health.alerts.length}
+          note={[suppressed > 0 && `${countText(suppressed)} suppressed`, pending > 0 && `${countText(pending)} pending`]
+            .filter(Boolean)
+            .join(', ')}
+          level={health.alerts.includes('bad') ? 'bad' : 'warning'}
+          source={alerts.loaded}
+          points={sumOf(trends('alerts').filter(({ metric }) => levelOf(metric) !== 'off'))}
+          range={range}
+        />
+        <Tile
+          title="Targets down"
+          link={health.targets.down > 0 ? 'targets?health=down' : 'targets'}
+          count={health.targets.down}
+          note={`of ${countText(health.targets.total)}`}
+          level="bad"
+          source={targets}
+          points={sumOf(trends('down'))}
+          range={range}
+        />
+        {health.sites.total > 0 && (
+          <Tile
+            title="Sites down"
+            link="dashboard?uid=promhive-sites"
+            count={health.sites.down}
+            note={`of ${countText(health.sites.total)}`}
+            level="bad"
+            source={sites.loaded}
+            points={sumOf(trends('sites'))}
+            range={range}
+          />
+        )}
+        {scraped > 0 && (
+          <Tile title="Series scraped" link="tsdb-status" count={scraped} source={totals} points={sumOf(trends('series'))} range={range} />
+        )}
+      </div>
+    </section>
+  )
+}
+
+const totalOf = ({ answer }: LoadedApi<SeriesData>, name: string): number =>
+  Number(answer?.data.result.find(({ metric }) => metric[tag] === name)?.value?.[1] ?? 0)
+
+function healthOf({ alerts, targets, sites, machines }: Props, totals: LoadedApi<SeriesData>, hive: LoadedApi<AlertCounts>): Health {
+  const unreliable = [alerts.loaded, targets, sites.loaded, machines.loaded, totals, hive].filter((one) => one.isWanted && !isReliable(one))
+  const count = <T,>(all: readonly T[], name: keyof T, value: string): number => all.filter((one) => one[name] === value).length
+  const { up = 0, down: failed = 0, unknown = 0 } = targets.answer?.data.counts ?? {}
+  // The series `up` also has the targets of agents that send by remote write
+  const hasSenders = totalOf(totals, 'targets') > up + failed + unknown
+  return {
+    data: unreliable.length === 0 ? 'reliable' : unreliable.every(({ state }) => state === 'loading') ? 'loading' : 'uncertain',
+    // A heartbeat such as `Watchdog` fires while everything works
+    alerts: alerts.firing.filter(({ alert }) => levelOf(alert.labels) !== 'off').map(alertLevel),
+    rules: {
+      total: alerts.rules.length,
+      failing: count(alerts.rules, 'health', 'err'),
+      unevaluated: count(alerts.rules, 'health', 'unknown'),
+    },
+    targets: hasSenders
+      ? { total: totalOf(totals, 'targets'), down: Math.max(failed, totalOf(totals, 'down')), unknown }
+      : { total: up + failed + unknown, down: failed, unknown },
+    sites: { total: sites.all.length, down: count(sites.all, 'state', 'down'), missing: count(sites.all, 'state', 'no data') },
+    machinesMissing: count(machines.all, 'state', 'missing'),
+    nodesUnresponsive: hive.answer?.data.nodesSilent ?? 0,
+  }
+}
+
+function sumOf(all: readonly WireSeries[]): readonly Point[] {
+  const byTime = Map.groupBy(all.flatMap(({ values = [] }) => values), ([time]) => time) // prettier-ignore
+  return Array.from(byTime, ([time, points]) => [time, String(points.reduce((sum, [, value]) => sum + Number(value), 0))])
+}
+
+type TileProps = Readonly<{
+  title: string
+  link: string
+  count: number
+  note?: string
+  /** Of a count above zero. */
+  level?: StateKind
+  source: Loaded<unknown>
+  points: readonly Point[]
+  range: SampledRange
+}>
+
+function Tile({ title, link, count, note, level, source, points, range }: TileProps) {
+  const state = count > 0 ? level : undefined
+  // A zero is good news, which needs reliable data
+  const isKnown = count > 0 || isReliable(source)
+  return (
+    <a class={styles.tile} href={link} data-state={state} data-stale={(source.state === 'outdated' && source.problem !== '') || undefined}>
+      <span>{title}</span>
+      <span>
+        <b>{isKnown ? countText(count) : source.state === 'loading' ? '–' : '?'}</b> {isKnown && note}
+      </span>
+      <Sparkline class={styles.trend} points={points} range={range} high={2} level={state} text={countText} isInLink />
+    </a>
+  )
+}
