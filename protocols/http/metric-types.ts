@@ -13,7 +13,7 @@ export type Metadata = Readonly<Record<string, readonly Readonly<{ type: string;
 
 /** Whether a gauge of this name may hold seconds since 1970. Some hold a duration instead, which only their value shows. */
 export const mayBeTimestamp = (name: string): boolean =>
-  /_(timestamp|m?time|expiry|expiration)_seconds$|_(timestamp|cert_expiry|(?<!threads_)created)$/.test(name)
+  /_(timestamp|m?time|expiry|expiration)_seconds$|_(timestamp|cert_expiry|(?<!threads_)created)$|^ALERTS_FOR_STATE$/.test(name)
 
 /** Groups names to metrics: `_bucket`, `_sum` and `_count` of a histogram are one metric. */
 export function metricsOf(names: readonly string[], metadata: Metadata): Metric[] {

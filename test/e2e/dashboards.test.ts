@@ -70,7 +70,7 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
     const asked: string[] = []
     page.on('request', (request) => asked.push(decodeURIComponent(request.url())))
     await page.goto(`${server.url}/dashboards`)
-    await page.getByText('1 files with problems').waitFor()
+    await page.getByText('1 file with problems').waitFor()
     await page.getByRole('link', { name: 'Shop', exact: true }).click()
     await settled()
     for (const [title, inside] of Object.entries({

@@ -88,8 +88,11 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
     await page.goto(`${guarded.nodes[0].server}/${path}`)
     return page
   }
+  const machinesOn = (page) => page.getByRole('region', { name: 'Machines' })
   const rowsOf = (page) =>
-    page.locator('.machines tbody tr').evaluateAll((rows) => rows.map((row) => Array.from(row.cells, (cell) => cell.textContent.trim())))
+    machinesOn(page)
+      .locator('tbody tr')
+      .evaluateAll((rows) => rows.map((row) => Array.from(row.cells, (cell) => cell.textContent.replace(/\s+/g, ' ').trim())))
   async function expectUsable(page, name) {
     for (const width of [320, 1440]) {
       await page.setViewportSize({ width, height: 800 })
@@ -114,14 +117,20 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
     const page = await open('large', 'overview')
     await eventually(() => rowsOf(page)).toHaveLength(10)
     expect((await rowsOf(page)).slice(0, 5)).toEqual([
-      ['app:9100', '▲ down', '', '', '', ''],
-      ['never-seen', '▲ down', '', '', '', ''],
-      ['web-77.example.org:9100', '● up', '25%', '40%', '▲ 97% /var/lib/postgresql', ''],
-      ['dead-sender', '○ no data', '', '', '', ''],
-      [addresses[3], '● up', '25%', '40%', '▲ 85% /var/lib/postgresql', ''],
+      ['app:9100', 'down'],
+      ['never-seen', 'down'],
+      ['web-77.example.org:9100', '25%', '40%', '97% /var/lib/postgresql'],
+      ['dead-sender', 'no data'],
+      [addresses[3], '25%', '40%', '85% /var/lib/postgresql'],
     ])
+    const marks = machinesOn(page).locator('td [data-state]')
+    expect(await marks.evaluateAll((all) => all.map(({ dataset }) => dataset.state))).toEqual(['bad', 'bad', 'bad', 'off', 'warning'])
+    await eventually(() => page.getByRole('status').innerText()).toBe('3 targets down, 1 machine without data')
     await expectUsable(page, 'machines-500')
+    const trends = page.waitForResponse(/query_range.*node_cpu/)
     await page.getByRole('button', { name: 'Show 490 more' }).click()
+    // Only the first rows have sparklines
+    expect(new Set((await (await trends).json()).data.result.map(({ metric }) => metric.instance)).size).toBe(28)
     await eventually(() => rowsOf(page)).toHaveLength(500)
     await page.getByLabel('Filter machines').fill('web-49')
     await page.getByLabel('Sort by').selectOption('name')
@@ -131,14 +140,16 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
 
   it('keeps the machines of two tenants with one address apart', async () => {
     const page = await open('admin', `overview?search=${addresses[3]}`)
-    await eventually(async () => (await rowsOf(page)).map((cells) => [/team=\w+/.exec(cells[0])[0], cells[1], cells[5]])).toEqual([
-      ['team=small', '▲ down', '▲ TargetDown'],
-      ['team=large', '● up', ''],
+    await eventually(async () =>
+      (await rowsOf(page)).map((cells) => [/team=\w+/.exec(cells[0])[0], cells[1], cells[0].endsWith('TargetDown')]),
+    ).toEqual([
+      ['team=small', 'down', true],
+      ['team=large', '25%', false],
     ])
-    await page.locator('.machines th a').first().click()
+    await machinesOn(page).getByRole('link', { name: addresses[3] }).first().click()
     await page.getByRole('region', { name: 'Memory', exact: true }).locator('.nothing').waitFor()
     await page.goBack()
-    await page.locator('.machines th a').last().click()
+    await machinesOn(page).getByRole('link', { name: addresses[3] }).last().click()
     await page.getByRole('region', { name: 'Memory', exact: true }).getByText('40').waitFor()
     await page.close()
   })
@@ -147,14 +158,14 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
     const page = await open('small', 'overview')
     const percent = expect.stringMatching(/\d%/)
     // A container may have no disk but its overlay
-    const running = [expect.any(String), '● up', percent, percent, expect.stringMatching(/\d% \/|–/), '']
-    await eventually(() => rowsOf(page)).toEqual([[addresses[3], '▲ down', '', '', '', '▲ TargetDown'], running, running, running, running])
+    const running = [expect.any(String), percent, percent, expect.stringMatching(/\d%|–/)]
+    await eventually(() => rowsOf(page)).toEqual([[`${addresses[3]} TargetDown`, 'down'], running, running, running, running])
     await expectUsable(page, 'machines-5')
     for (const [address, count] of [
       [addresses[0], 1],
       [addresses[3], 0],
     ]) {
-      await page.locator('.machines').getByRole('link', { name: address }).click()
+      await machinesOn(page).getByRole('link', { name: address }).click()
       await panelsSettled(page)
       const tile = page.getByRole('region', { name: 'CPU', exact: true })
       await tile.locator('.gauge, .nothing').waitFor()

@@ -175,7 +175,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     )
     await open('overview')
     await page.getByText('Nothing is firing').waitFor()
-    await page.getByRole('heading', { name: 'Targets' }).selectText()
+    await page.getByRole('heading', { name: 'Machines' }).selectText()
     isFailing = true
     await page.clock.fastForward(10_000)
     await page.getByText('Nothing is firing').waitFor({ state: 'detached' })
@@ -203,8 +203,8 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
 
   it('lists sites, and does not count a dead one as up', async () => {
     await open('overview')
-    await eventually(() => section('Sites').innerText()).toMatch(/down\s+\S+blog\s+HTTP 503\s+● up\s+\S+shop/)
-    await eventually(() => section('Targets').innerText()).toMatch(/5 of 6 scraped\s+▲ 1 site down/)
+    await eventually(() => section('Sites').innerText()).toMatch(/down\s+\S+blog\s+HTTP 503\s+up\s+\S+shop/)
+    await eventually(() => page.getByRole('region', { name: 'Summary' }).innerText()).toMatch(/1 site down[^]*Sites down\s+1 of 2/)
     await open('targets')
     await eventually(text).toMatch(/Sites\s+▲ down\s+\S+blog[^]*○ 2 of 2 scraped\s+▲ site down\s+\S+blog/)
     expect(await page.getByText('site down').count()).toBe(1)

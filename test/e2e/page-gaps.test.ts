@@ -98,7 +98,7 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
     }
     await page.setExtraHTTPHeaders(bearer('user'))
     onTestFinished(() => page.setExtraHTTPHeaders({}))
-    await expectPage(`${url}/overview`, /Sites(\s+● up\s+site-\d){8}\s+Targets/)
+    await expectPage(`${url}/overview`, /Sites\s+Response time(\s+up\s+site-\d){8}\s*$/)
     expect(await text()).not.toContain('Warning')
 
     const warnings = () =>

@@ -154,7 +154,7 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     const graph = page.waitForRequest(/query_range/)
     await page.goto(`${server.url}/explore?job=a`)
     expect(parameter((await graph).url(), 'query')).toBe('avg (level{job="a"})')
-    await page.locator('.metrics a').click()
+    await page.getByRole('list', { name: 'Metrics' }).getByRole('link').click()
     await page.getByText('avg (level{job="a"})').waitFor()
   })
 

@@ -156,7 +156,7 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
 
   it('shows times and durations in Explore', async () => {
     await page.goto(`${server.url}/explore?job=shop&search=seconds`)
-    const card = (name) => page.locator('.metrics li', { hasText: name }).locator('.small-graph')
+    const card = (name) => page.getByRole('listitem').filter({ hasText: name }).getByRole('figure')
     await eventually(() => card('backup').innerText()).toBe('2026-01-02 03:04:05')
     await eventually(() => card('session').innerText()).toBe('5 min')
     await page.getByRole('link', { name: 'session' }).click()
@@ -167,7 +167,9 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
 
   it("shows an application's alert beside its machine", async () => {
     await page.goto(`${server.url}/overview`)
-    await eventually(() => texts(page.locator('.machines tbody td:last-child'))).toEqual([expect.stringMatching(/TargetDown in app$/)])
+    await eventually(() => texts(tile('Machines').getByRole('list', { name: 'Alerts' }))).toEqual([
+      expect.stringMatching(/TargetDown in app$/),
+    ])
     await screenshot(page, 'overview')
   })
 

@@ -418,7 +418,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.goto(`${server.url}/explore?search=hostile`)
     await page.getByRole('link', { name: 'hostile' }).click()
     await page.getByText('avg (hostile)').waitFor()
-    await page.getByRole('button', { name: 'Split' }).first().click()
+    await page.getByRole('button', { name: 'Group by' }).first().click()
     await page.getByText(/avg by \(\w+\) \(hostile\)/).waitFor()
   })
 

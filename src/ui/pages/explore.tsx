@@ -72,7 +72,10 @@ function MetricList({ metrics, isKnown, range, set }: RangeProps & Readonly<{ me
   const [cards, setCards] = useState(cardsStep)
   const found = metrics.filter((one) => matches(search, `${one.name} ${one.help}`))
   const ofType = found.filter((one) => type === '' || one.type === type)
-  const shown = ofType.filter((one) => prefix === '' || prefixOf(one.name) === prefix)
+  const shown = ofType
+    .filter((one) => prefix === '' || prefixOf(one.name) === prefix)
+    // The series that rules write for alerts would come first by their capital letters
+    .sort((a, b) => Number(a.name.startsWith('ALERTS')) - Number(b.name.startsWith('ALERTS')))
   const prefixes = [...Map.groupBy(ofType, (one) => prefixOf(one.name))].sort((a, b) => b[1].length - a[1].length)
   const linkOf = ({ name }: Metric): string =>
     `explore?${formOf({ metric: name, ...(job !== '' && { filter: matchersText(filters) }), ...(hasRange && range) }).toString()}`

@@ -5,6 +5,7 @@ import type { TargetsOverview } from '../../../protocols/http/prometheus-respons
 import { LinkButton } from '../design/button.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { useSampledRange } from '../graphs/sampled-range.ts'
+import { useLater } from '../navigation/later.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
 import { formOf } from '../server/api.ts'
 import { isTenant } from '../server/caller.ts'
@@ -12,14 +13,12 @@ import { nowMs, useNow } from '../server/clock.ts'
 import { useApi, useApiState } from '../server/load.ts'
 import { resolveRange, useTimeRange } from '../time/range.ts'
 import { TimePicker } from '../time/time-picker.tsx'
-import { Changes } from './overview/changes.tsx'
 import { DownTargets } from './overview/down-targets.tsx'
 import { Firing, useAlerts } from './overview/firing.tsx'
 import { Machines, useMachines } from './overview/machines.tsx'
 import { NextStep } from './overview/next-step.tsx'
 import styles from './overview/overview.module.css'
 import { NoRows, OverviewSection } from './overview/section.tsx'
-import { Services } from './overview/services.tsx'
 import { Sites, useSites } from './overview/sites.tsx'
 import { Summary } from './overview/summary.tsx'
 
@@ -34,6 +33,9 @@ export default function OverviewPage() {
   const targets = useApiState<TargetsOverview>('api/v1/targets/overview', { health: 'down' }, 10_000)
   const sites = useSites()
   const machines = useMachines(alerts.firing)
+  // The first load has only what the headline needs
+  const Changes = useLater(true, async () => (await import('./overview/changes.tsx')).Changes)
+  const Services = useLater(true, async () => (await import('./overview/services.tsx')).Services)
   const counts = targets.answer?.data.counts
   return (
     <>
@@ -55,13 +57,13 @@ export default function OverviewPage() {
             <DownTargets loaded={targets} />
           </div>
           <div class={styles.side}>
-            <Changes chosen={chosen} range={range} />
+            {Changes && <Changes chosen={chosen} range={range} />}
             <OverviewSection title="Dashboards" aside={<a href="dashboards">All dashboards</a>}>
               <Dashboards />
             </OverviewSection>
           </div>
           <div>
-            <Services range={range} />
+            {Services && <Services range={range} />}
             <Machines {...machines} range={range} />
             <Sites {...sites} range={range} />
           </div>

@@ -58,46 +58,47 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
       >
         <TimePicker range={range} set={set} />
       </PageHeader>
-      <section class="box">
-        <div class={styles.expression} data-undimmed>
-          <code>
-            <Long text={expr} />
-          </code>
-          {metric.type === 'histogram' && (
-            <Segments label="Quantile" value={quantile} choose={setQuantile} options={Object.keys(quantiles).map((one) => [one, one])} />
-          )}
-          <LinkButton icon={SquareCode} href={`${queryLink(expr)}&${times.toString()}`}>
-            Open in Query
-          </LinkButton>
-        </div>
-        {(filters.length > 0 || by !== '') && (
-          <div class="bar" data-undimmed>
-            {filters.map((one) => (
-              <Removable key={one.name} title="Remove this filter" text={matchersText([one])} remove={() => release(one)} />
-            ))}
-            {by !== '' && <Removable title="Remove this grouping" text={`Grouped by ${by}`} remove={() => setBy('')} />}
+      <div class={styles.layout}>
+        <section class="box">
+          <div class={styles.expression} data-undimmed>
+            <code>
+              <Long text={expr} />
+            </code>
+            {metric.type === 'histogram' && (
+              <Segments label="Quantile" value={quantile} choose={setQuantile} options={Object.keys(quantiles).map((one) => [one, one])} />
+            )}
+            <LinkButton icon={SquareCode} href={`${queryLink(expr)}&${times.toString()}`}>
+              Open in Query
+            </LinkButton>
           </div>
-        )}
-        {queries.problems.map((text) => (
-          <Problem key={text} text={text} />
-        ))}
-        {queries.isRunning && queries.answers.length === 0 && <Problem text="" waits />}
-        {queries.isPrevious && <Previous what="results" />}
-        <Results isRange answers={queries.answers} isStacked={false} showsExemplars={false} zoom={sampled.zoom} />
-      </section>
-      {names.length > 0 && <h2>Labels</h2>}
-      <div class={styles.labels}>
-        {names.slice(0, labelsMax).map((name) => (
-          <LabelValues
-            key={name}
-            name={name}
-            metric={metric}
-            filters={filters}
-            isSplit={by === name}
-            split={() => setBy(by === name ? '' : name)}
-            keep={keep}
-          />
-        ))}
+          {(filters.length > 0 || by !== '') && (
+            <div class="bar" data-undimmed>
+              {filters.map((one) => (
+                <Removable key={one.name} title="Remove this filter" text={matchersText([one])} remove={() => release(one)} />
+              ))}
+              {by !== '' && <Removable title="Remove this grouping" text={`Grouped by ${by}`} remove={() => setBy('')} />}
+            </div>
+          )}
+          {queries.problems.map((text) => (
+            <Problem key={text} text={text} />
+          ))}
+          {queries.isRunning && queries.answers.length === 0 && <Problem text="" waits />}
+          {queries.isPrevious && <Previous what="results" />}
+          <Results isRange answers={queries.answers} isStacked={false} showsExemplars={false} zoom={sampled.zoom} />
+        </section>
+        <section class={styles.labels} aria-label="Labels">
+          {names.slice(0, labelsMax).map((name) => (
+            <LabelValues
+              key={name}
+              name={name}
+              metric={metric}
+              filters={filters}
+              isSplit={by === name}
+              split={() => setBy(by === name ? '' : name)}
+              keep={keep}
+            />
+          ))}
+        </section>
       </div>
     </>
   )
@@ -129,7 +130,7 @@ function LabelValues({ name, metric, filters, isSplit, split, keep }: ValuesProp
   return (
     <section class={styles.values}>
       <div>
-        <h3 class="name">{name}</h3>
+        <h2 class="name">{name}</h2>
         <span class="quiet small">{answer !== null && `${countText(values.length)} ${values.length === 1 ? 'value' : 'values'}`}</span>
         {values.length > 1 && (
           <Button class="push" isSmall icon={Split} aria-pressed={isSplit} aria-label={`Group by ${name}`} onClick={split}>

@@ -6,11 +6,11 @@ import { deliveries, lostMessages } from '../../alerts/alerts-of-alertmanager.ts
 import { levelOf } from '../../alerts/severity.ts'
 import { useKnown } from '../../alerts/use-known.ts'
 import { State } from '../../design/state.tsx'
+import { useLater } from '../../navigation/later.ts'
 import { DeadReceivers } from '../../parts/decisions.tsx'
 import { showsAlertmanager, useFlags } from '../../server/flags.ts'
 import { isReliable, useApi, useApiState } from '../../server/load.ts'
 import { countText } from '../../text.ts'
-import { AlertLines } from '../alerts/alert-lines.tsx'
 import { linesOf, rowsOf, type Row } from '../alerts/alert-rows.ts'
 import { useBegins } from '../alerts/alert-since.ts'
 import { NoRows, OverviewSection } from './section.tsx'
@@ -59,6 +59,8 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
   const isShown = showsAlertmanager(useFlags())
   const history = useApi<HistoryResponse>(isShown ? 'alertmanager/api/promhive/history' : '', deliveries, 10_000).answer
   const lost = useMemo(() => lostMessages(history?.data), [history])
+  // Loaded while the server responds
+  const AlertLines = useLater(true, async () => (await import('../alerts/alert-lines.tsx')).AlertLines)
   // A heartbeat such as `Watchdog` fires while everything works
   const isCalm = firing.every(({ alert }) => levelOf(alert.labels) === 'off')
   return (
@@ -75,7 +77,7 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
           )}
         </NoRows>
       )}
-      {shown.length > 0 && <AlertLines rows={shown} lost={lost} known={known} reload={reload} isGrouped />}
+      {shown.length > 0 && AlertLines && <AlertLines rows={shown} lost={lost} known={known} reload={reload} isGrouped />}
     </>
   )
 }

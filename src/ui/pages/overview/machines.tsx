@@ -154,7 +154,11 @@ type CellProps = Readonly<{ usage: Usage | undefined; points: readonly Point[] |
 
 const UsageCell = ({ usage, points, range }: CellProps) => (
   <td>
-    <Trend value={usage === undefined ? '–' : percentText(usage.ratio)} level={usage?.level} note={usage?.mountpoint}>
+    <Trend
+      value={usage === undefined ? '–' : percentText(usage.ratio)}
+      level={usage?.level}
+      note={usage?.mountpoint === '/' ? '' : usage?.mountpoint}
+    >
       {points && <Sparkline points={points} range={range} high={1} level={usage?.level} text={percentText} />}
     </Trend>
   </td>

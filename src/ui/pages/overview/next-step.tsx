@@ -5,7 +5,7 @@ import { Icon } from '../../design/icon.tsx'
 import { hasAlertmanager, showsAlertmanager, useFlags } from '../../server/flags.ts'
 import { useApi } from '../../server/load.ts'
 import styles from './overview-next-step.module.css'
-import { ownJobs } from './service-rows.ts'
+import { ownJobs } from './own-jobs.ts'
 
 const steps = ['Monitor something', 'Add an alert', 'Get notified'] as const
 

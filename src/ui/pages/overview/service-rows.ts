@@ -3,9 +3,7 @@ import { metricsOf } from '../../../../protocols/http/metric-types.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { countSuffix, durationSuffix, failures, requestRank } from '../../../../protocols/http/request-metrics.ts'
 import { combined, tag } from './combined-query.ts'
-
-/** Jobs of the monitoring itself. */
-export const ownJobs = ['prometheus', 'promhive', 'alertmanager']
+import { ownJobs } from './own-jobs.ts'
 
 /** Narrows down the list of names. The metrics of `promhttp` count only scrapes. */
 export const namesSelector = '{__name__=~".*(request|response|call|handl|duration).*", __name__!~"promhttp_.*|.*:.*"}'

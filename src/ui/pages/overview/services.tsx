@@ -26,7 +26,7 @@ export function Services({ range }: { range: SampledRange }) {
   const [rowsMax, setRowsMax] = useState(firstRows)
   if (all.length === 0) return <WithoutRows title="Services" loaded={isReliable(names) ? rates : names} />
   return (
-    <OverviewSection title="Services" aside="Over the last 5 minutes" of={[names, rates]}>
+    <OverviewSection title="Services" aside="5-minute rates" of={[names, rates]}>
       <ServiceTable services={all.slice(0, rowsMax)} range={range} />
       <ShowMore count={all.length - rowsMax} show={() => setRowsMax(Infinity)} />
     </OverviewSection>

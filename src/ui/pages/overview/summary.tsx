@@ -80,7 +80,7 @@ export function Summary(props: Props) {
         {health.sites.total > 0 && (
           <Tile
             title="Sites down"
-            link="dashboard?uid=promhive-sites"
+            link={health.sites.down > 0 ? 'targets?health=down' : 'dashboard?uid=promhive-sites'}
             count={health.sites.down}
             note={`of ${countText(health.sites.total)}`}
             level="bad"
@@ -104,8 +104,6 @@ function healthOf({ alerts, targets, sites, machines }: Props, totals: LoadedApi
   const unreliable = [alerts.loaded, targets, sites.loaded, machines.loaded, totals, hive].filter((one) => one.isWanted && !isReliable(one))
   const count = <T,>(all: readonly T[], name: keyof T, value: string): number => all.filter((one) => one[name] === value).length
   const { up = 0, down: failed = 0, unknown = 0 } = targets.answer?.data.counts ?? {}
-  // The series `up` also has the targets of agents that send by remote write
-  const hasSenders = totalOf(totals, 'targets') > up + failed + unknown
   return {
     data: unreliable.length === 0 ? 'reliable' : unreliable.every(({ state }) => state === 'loading') ? 'loading' : 'uncertain',
     // A heartbeat such as `Watchdog` fires while everything works
@@ -115,9 +113,12 @@ function healthOf({ alerts, targets, sites, machines }: Props, totals: LoadedApi
       failing: count(alerts.rules, 'health', 'err'),
       unevaluated: count(alerts.rules, 'health', 'unknown'),
     },
-    targets: hasSenders
-      ? { total: totalOf(totals, 'targets'), down: Math.max(failed, totalOf(totals, 'down')), unknown }
-      : { total: up + failed + unknown, down: failed, unknown },
+    // The series `up` also has the targets of agents that send by remote write
+    targets: {
+      total: Math.max(up + failed + unknown, totalOf(totals, 'targets')),
+      down: Math.max(failed, totalOf(totals, 'down')),
+      unknown,
+    },
     sites: { total: sites.all.length, down: count(sites.all, 'state', 'down'), missing: count(sites.all, 'state', 'no data') },
     machinesMissing: count(machines.all, 'state', 'missing'),
     nodesUnresponsive: hive.answer?.data.nodesSilent ?? 0,

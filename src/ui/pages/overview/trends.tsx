@@ -32,10 +32,8 @@ type TrendProps = Readonly<{ value: string; level?: StateKind | undefined; note?
 /** The child is the sparkline. */
 export const Trend = ({ value, level = 'good', note, children }: TrendProps) => (
   <span class={styles.trend}>
-    <span class={styles.value}>
-      {level === 'good' ? value : <State of={level}>{value}</State>} {note && <small title={note}>{note}</small>}
-    </span>
-    {children}
+    <span class={styles.value}>{level === 'good' ? value : <State of={level}>{value}</State>}</span>
+    {children} {note && <small title={note}>{note}</small>}
   </span>
 )
 

@@ -1,0 +1,149 @@
+// The overview and Explore in a real browser, for samples with known values. SCREENSHOTS=‹directory› saves pictures.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { eventually, expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
+import { missingPrograms, until } from '../support/processes.ts'
+import { compressed, encodeV1 } from '../support/remote-write.ts'
+import { ServerHome } from '../support/server.ts'
+
+const missing = missingPrograms('chromium')
+
+/** An hour of samples, which go on for five minutes into the future. A value is a number, or a function of the minutes since now. */
+function samplesOf(nowMs) {
+  const of = (job, instance, rows) =>
+    rows.map(([__name__, labels, value]) => ({
+      labels: Object.entries({ __name__, job, instance, ...labels }).sort(([a], [b]) => (a < b ? -1 : 1)),
+      samples: Array.from({ length: 260 }, (_, i) => (i - 240) / 4)
+        .map((minutes) => [typeof value === 'number' ? value : value(minutes), nowMs + 60_000 * minutes])
+        .filter(([one]) => one !== null),
+    }))
+  const perSecond = (rate) => (minutes) => rate * 60 * (minutes + 60)
+  const buckets = Object.entries({ 0.05: 50, 0.5: 90, '+Inf': 100 })
+  return [
+    ...of('shop $1', 'web-1:80', [
+      ['up', {}, 1],
+      ['scrape_samples_post_metric_relabeling', {}, 1_234],
+      ['shop_build_info', { version: '1.41' }, (minutes) => (minutes < -20 ? 1 : null)],
+      ['shop_build_info', { version: '1.42' }, (minutes) => (minutes < -20 ? null : 1)],
+      ['http_requests_total', { code: '200' }, perSecond(92)],
+      ['http_requests_total', { code: '500' }, perSecond(8)],
+      ['http_request_duration_seconds_count', {}, perSecond(100)],
+      ...buckets.map(([le, rate]) => ['http_request_duration_seconds_bucket', { le }, perSecond(rate)]),
+    ]),
+    ...of('node', 'web-1:9100', [
+      ['up', {}, 1],
+      ['node_boot_time_seconds', {}, 1],
+      ['node_cpu_seconds_total', { cpu: '0', mode: 'idle' }, perSecond(0.75)],
+      ['node_memory_MemAvailable_bytes', {}, (minutes) => (minutes < -30 ? 90 : 60)],
+      ['node_memory_MemTotal_bytes', {}, 100],
+      ['node_filesystem_avail_bytes', { mountpoint: '/data' }, 15],
+      ['node_filesystem_size_bytes', { mountpoint: '/data' }, 100],
+    ]),
+    ...of('backup', 'db-1:81', [['up', {}, (minutes) => Number(minutes < -10)]]),
+    ...of('sites', 'shop.example.org', [
+      ['probe_success', {}, 1],
+      ['probe_duration_seconds', {}, (minutes) => (minutes < -30 ? 2 : 0.125)],
+    ]),
+  ]
+}
+
+describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
+  let home, server, browser, page
+  const region = (name) => page.getByRole('region', { name, exact: true })
+  const texts = async (locator) => (await locator.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ').trim())
+  const headline = () => region('Summary').getByRole('status').innerText()
+  const sparklineIn = (locator) => locator.locator('svg[preserveAspectRatio]')
+  async function pointAt(sparkline, share) {
+    const { width } = await sparkline.boundingBox()
+    await sparkline.hover({ position: { x: share * width, y: 5 } })
+  }
+  async function valueAt(locator, share) {
+    await pointAt(sparklineIn(locator), share)
+    return sparklineIn(locator).locator('+ span b').innerText()
+  }
+
+  beforeAll(async () => {
+    home = new ServerHome({
+      config: JSON.stringify({ global: { evaluation_interval: '1s' }, rule_files: ['rules.yml'] }),
+      files: { 'rules.yml': JSON.stringify({ groups: [{ name: 'g', rules: [{ alert: 'TargetDown', expr: 'up == 0' }] }] }) },
+      flags: ['--storage.workers=1', '--web.enable-remote-write-receiver'],
+    })
+    ;[browser, server] = await Promise.all([startBrowser(), home.start()])
+    page = await browser.newPage({ viewport: { width: 1440, height: 1000 }, timezoneId: 'UTC' })
+    page.setDefaultTimeout(20_000)
+  })
+  afterAll(async () => {
+    await Promise.all([browser?.close(), server?.stop('SIGKILL')])
+    home?.remove()
+  })
+
+  it('has a next step on an empty server, and no good news while data is missing', async () => {
+    await page.goto(`${server.url}/overview`)
+    await page.getByRole('heading', { name: 'Next step: monitor something' }).waitFor()
+    await eventually(headline).toBe('No alerts firing')
+    await screenshot(page, 'overview-empty')
+    await page.route(/targets\/overview/, (route) =>
+      route.fulfill({ status: 500, contentType: 'text/plain', body: 'The disk has failed.' }),
+    )
+    await page.reload()
+    await eventually(headline).toMatch('The state is unknown')
+    expect(await texts(region('Summary').getByRole('link', { name: 'Targets down' }))).toEqual(['Targets down ?'])
+    await page.unroute(/targets\/overview/)
+  })
+
+  it('shows current values, earlier ones in sparklines, and what has changed', async () => {
+    const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' }
+    const body = compressed(encodeV1(samplesOf(Date.now())))
+    expect((await fetch(`${server.url}/api/v1/write`, { method: 'POST', headers, body })).status).toBe(204)
+    await until('the alert', async () => (await server.api('query', { query: 'ALERTS' })).result.length === 1)
+    await page.goto(`${server.url}/overview`)
+    await eventually(headline).toBe('1 alert firing, 1 target down')
+    const tiles = region('Summary').getByRole('link')
+    await eventually(() => texts(tiles)).toEqual(['Alerts firing 1', 'Targets down 1 of 3', 'Sites down 0 of 1', 'Series scraped 1,234'])
+    await eventually(() => texts(region('Services').locator('tbody tr'))).toEqual(['shop $1 100/s 8% 500 ms'])
+    await eventually(() => texts(region('Machines').locator('tbody tr'))).toEqual(['web-1:9100 25% 40% 85% /data'])
+    await eventually(() => texts(region('Sites').getByRole('listitem'))).toEqual(['up shop.example.org 125 ms'])
+    await eventually(() => texts(region('Recent changes').getByRole('listitem'))).toEqual([
+      expect.stringMatching(/^TargetDown started firing db-1:81 /),
+      expect.stringMatching(/^db-1:81 .* backup /),
+      expect.stringMatching(/^web-1:80 .*1\.41 → 1\.42 shop \$1 /),
+    ])
+    const cell = (name, index) => region(name).getByRole('cell').nth(index)
+    const direct = async (query) => (await server.api('query', { query, time: String(Date.now() / 1000 - 45 * 60) })).result[0].value[1]
+    for (const [place, share, value] of [
+      [tiles.nth(1), 0.5, '0'],
+      [tiles.nth(1), 0.9, '1'],
+      [cell('Services', 0), 0.25, `${Math.round(await direct('sum(rate(http_requests_total[5m]))'))}/s`],
+      [cell('Services', 1), 0.25, '8%'],
+      [cell('Services', 2), 0.25, '500 ms'],
+      [cell('Machines', 1), 0.25, `${100 - (await direct('node_memory_MemAvailable_bytes'))}%`],
+      [cell('Machines', 1), 0.75, '40%'],
+      [region('Sites'), 0.25, `${await direct('probe_duration_seconds')} s`],
+    ])
+      await eventually(() => valueAt(place, share)).toBe(value)
+    await screenshot(page, 'overview-values')
+    await expectAccessible(page)
+  })
+
+  it('reads the range of old links to Explore, zooms by dragging, and takes the range along', async () => {
+    const picker = page.getByRole('button', { name: /^Time range/ })
+    await page.goto(`${server.url}/explore?search=MemAvailable&range=6h`)
+    await eventually(() => picker.innerText()).toBe('Last 6 hours')
+    const graph = page.getByRole('figure')
+    await eventually(() => texts(graph)).toEqual(['60 B 60 B – 90 B'])
+    // From 72 to 42 minutes ago
+    await pointAt(sparklineIn(graph), 48 / 60)
+    await page.mouse.down()
+    await pointAt(sparklineIn(graph), 53 / 60)
+    await page.mouse.up()
+    await page.mouse.move(0, 0)
+    await eventually(() => texts(graph)).toEqual(['90 B'])
+    const { from, to } = Object.fromEntries(new URL(page.url()).searchParams)
+    expect(to - from).toBe(30 * 60_000)
+    const chosen = await picker.innerText()
+    await page.getByRole('link', { name: 'MemAvailable' }).click()
+    await eventually(() => page.getByRole('link', { name: 'Open in Query' }).getAttribute('href')).toMatch('range_input=30m&g0.end_input=2')
+    await page.getByRole('link', { name: 'Overview' }).click()
+    await page.getByText('No changes in this time range').waitFor()
+    expect([await picker.innerText(), await headline()]).toEqual([chosen, '1 alert firing, 1 target down'])
+  })
+})

@@ -1,0 +1,88 @@
+// The headline, the services and the changes of the overview.
+import { expect, it } from 'vitest'
+import { alertChanges } from '../../../src/ui/pages/overview/alert-changes.ts'
+import { tag } from '../../../src/ui/pages/overview/combined-query.ts'
+import { headlineOf } from '../../../src/ui/pages/overview/headline.ts'
+import { servicesOf, sourcesOf } from '../../../src/ui/pages/overview/service-rows.ts'
+
+const well = {
+  data: 'reliable',
+  alerts: [],
+  rules: { total: 2, failing: 0, unevaluated: 0 },
+  targets: { total: 3, down: 0, unknown: 0 },
+  sites: { total: 0, down: 0, missing: 0 },
+  machinesMissing: 0,
+  nodesUnresponsive: 0,
+}
+const noRules = { ...well.rules, total: 0 }
+
+it.each([
+  [{}, 'good: No alerts firing, all targets up'],
+  [{ rules: noRules, sites: { ...well.sites, total: 1 } }, 'good: All targets and sites up'],
+  [{ rules: noRules, targets: { ...well.targets, total: 0 } }, 'off: No targets or alerts yet'],
+  [{ data: 'loading' }, 'off: Checking …'],
+  [{ data: 'uncertain' }, 'warning: The state is unknown: some data is missing or outdated'],
+  [{ data: 'uncertain', alerts: ['bad'] }, 'bad: 1 alert firing. Some data is missing or outdated'],
+  [{ alerts: ['warning', 'off'] }, 'warning: 2 alerts firing'],
+  [{ alerts: ['warning'], targets: { ...well.targets, down: 2 } }, 'bad: 1 alert firing, 2 targets down'],
+  [{ sites: { total: 2, down: 1, missing: 1 } }, 'bad: 1 site down, 1 site without data'],
+  [{ nodesUnresponsive: 1, rules: { ...well.rules, failing: 1 } }, 'bad: 1 node unresponsive, 1 rule failing'],
+  [{ machinesMissing: 1_200 }, 'warning: 1,200 machines without data'],
+  [{ targets: { ...well.targets, unknown: 1 } }, 'off: 1 target not scraped yet'],
+  [{ rules: { ...well.rules, unevaluated: 2 } }, 'off: 2 rules not evaluated yet'],
+])('has a headline for %j', (change, expected) => {
+  const { level, text } = headlineOf({ ...well, ...change })
+  expect(`${level}: ${text}`).toBe(expected)
+})
+
+it('takes the status from the metric that has it, and spares jobs with very many series', () => {
+  const duration = 'http_request_duration_seconds'
+  const sources = sourcesOf([
+    'http_requests_total',
+    `${duration}_bucket`,
+    `${duration}_count`,
+    'grpc_server_handled_total',
+    'http_client_requests_total',
+  ])
+  const sample = (name, job, value, labels = {}) => ({ metric: { [tag]: name, job, ...labels }, value: [0, String(value)] })
+  const services = servicesOf(sources, [
+    sample('http_requests_total', 'plain', 7),
+    sample('http_requests_total', 'web', 100),
+    sample(duration, 'web', 98, { status: '404' }),
+    sample(duration, 'web', 2, { status: '5xx' }),
+    sample('grpc_server_handled_total', 'large', 3, { grpc_code: 'OK' }),
+    sample('grpc_server_handled_total', 'large', 1, { grpc_code: 'Unavailable' }),
+    sample('series grpc_server_handled_total', 'large', 2_001),
+    sample('http_client_requests_total', 'sender', 1),
+  ])
+  expect(services.map((one) => [one.job, one.perSecond, one.errorShare, one.level, Object.keys(one.expressions)])).toEqual([
+    ['large', 4, 0.25, 'bad', []],
+    ['web', 100, 0.02, 'warning', ['rate', 'errors', 'latency']],
+    ['plain', 7, null, 'good', ['rate']],
+  ])
+})
+
+it('lists alerts that begin together once, and leaves out what is outside of the range or never fired', () => {
+  const minuteMs = 60_000
+  const incident = (instance, fired, end, endReason = 'resolved') => ({
+    id: instance,
+    labels: { alertname: 'Down', instance },
+    firedMs: fired === null ? null : fired * minuteMs,
+    endMs: end === null ? null : end * minuteMs,
+    endReason,
+  })
+  const incidents = [
+    incident('a', 1, 15),
+    incident('b', 20, 70),
+    incident('c', 21, 30, 'unknown'),
+    incident('d', 40, null),
+    incident('e', null, 50),
+  ]
+  const changes = alertChanges(incidents, { startMs: 10 * minuteMs, endMs: 60 * minuteMs }).sort((a, b) => a.atMs - b.atMs)
+  expect(changes.map(({ atMs, text, detail }) => `${atMs / minuteMs} ${text}: ${detail}`)).toEqual([
+    '15 resolved: a · after 14 min',
+    '21 started firing: 2 alerts',
+    '30 ended: c · after 9 min',
+    '40 started firing: d',
+  ])
+})
