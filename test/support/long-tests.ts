@@ -50,7 +50,7 @@ export const faultTests = [
   'test/{sim,e2e}/passing-failures.test.ts',
   'test/e2e/no-access.test.ts',
   'test/e2e/{nginx,request-memory}.test.ts',
-  'test/e2e/page-{faults,gaps,values}.test.ts',
+  'test/e2e/page-{faults,gaps,overview,values}.test.ts',
   'test/e2e/hive-pushgateway.test.ts',
   'test/{sim,e2e}/secrets.test.ts',
   'test/e2e/{saved-rules,mimirtool-requests}.test.ts',

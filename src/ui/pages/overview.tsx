@@ -42,14 +42,14 @@ export default function OverviewPage() {
       <PageHeader title="Overview">
         <TimePicker range={chosen} set={choose} />
       </PageHeader>
-      {!isTenant && alerts.loaded.gaps.length + targets.gaps.length === 0 && alerts.loaded.answer !== null && counts !== undefined && (
-        <NextStep targets={counts.up + counts.down + counts.unknown} hasRules={alerts.rules.length > 0} />
-      )}
       <div>
         <LoadBoundary>
           <Summary alerts={alerts} targets={targets} sites={sites} machines={machines} range={range} />
         </LoadBoundary>
       </div>
+      {!isTenant && alerts.loaded.gaps.length + targets.gaps.length === 0 && alerts.loaded.answer !== null && counts !== undefined && (
+        <NextStep targets={counts.up + counts.down + counts.unknown} hasRules={alerts.rules.length > 0} />
+      )}
       <div class={styles.page}>
         <div class={styles.layout}>
           <div>

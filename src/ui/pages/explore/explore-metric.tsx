@@ -93,6 +93,7 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
               name={name}
               metric={metric}
               filters={filters}
+              endMs={endMs}
               isSplit={by === name}
               split={() => setBy(by === name ? '' : name)}
               keep={keep}
@@ -114,16 +115,19 @@ type ValuesProps = Readonly<{
   name: string
   metric: Metric
   filters: readonly Matcher[]
+  /** The time at which series are counted; null for now. */
+  endMs: number | null
   isSplit: boolean
   split: () => void
   keep: (name: string, value: string) => void
 }>
 
-function LabelValues({ name, metric, filters, isSplit, split, keep }: ValuesProps) {
+function LabelValues({ name, metric, filters, endMs, isSplit, split, keep }: ValuesProps) {
   const label = /^[a-zA-Z_]\w*$/.test(name) ? name : JSON.stringify(name)
   const { answer } = useApi<Vector>('api/v1/query', {
     query: `sort_desc(count by (${label}) (${selectorOf(metric, filters)}))`,
     limit: '1000',
+    time: endMs === null ? [] : String(endMs / 1000),
   })
   const values = answer?.data.result ?? []
   const seriesMax = Number(values[0]?.value[1])

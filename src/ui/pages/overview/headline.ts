@@ -42,7 +42,6 @@ export function headlineOf({ data, alerts, rules, targets, sites, machinesMissin
   if (targets.unknown > 0) return { level: 'off', text: `${counted(targets.unknown, 'target')} not scraped yet` }
   if (rules.unevaluated > 0) return { level: 'off', text: `${counted(rules.unevaluated, 'rule')} not evaluated yet` }
   const kinds = [...(targets.total > 0 ? ['targets'] : []), ...(sites.total > 0 ? ['sites'] : [])].join(' and ')
-  if (kinds === '')
-    return rules.total > 0 ? { level: 'good', text: 'No alerts firing' } : { level: 'off', text: 'No targets or alerts yet' }
+  if (kinds === '') return { level: 'off', text: rules.total > 0 ? 'No targets, and no alerts firing' : 'No targets or alerts yet' }
   return { level: 'good', text: rules.total > 0 ? `No alerts firing, all ${kinds} up` : `All ${kinds} up` }
 }

@@ -59,9 +59,9 @@ export function Summary(props: Props) {
           title="Alerts firing"
           link={health.alerts.length > 0 ? 'alerts?state=firing' : 'alerts'}
           count={health.alerts.length}
-          note={[suppressed > 0 && `${countText(suppressed)} suppressed`, pending > 0 && `${countText(pending)} pending`]
+          note={[suppressed > 0 && `(${countText(suppressed)} suppressed)`, pending > 0 && `+${countText(pending)} pending`]
             .filter(Boolean)
-            .join(', ')}
+            .join(' ')}
           level={health.alerts.includes('bad') ? 'bad' : 'warning'}
           source={alerts.loaded}
           points={sumOf(trends('alerts').filter(({ metric }) => levelOf(metric) !== 'off'))}
@@ -82,7 +82,7 @@ export function Summary(props: Props) {
             title="Sites down"
             link={health.sites.down > 0 ? 'targets?health=down' : 'dashboard?uid=promhive-sites'}
             count={health.sites.down}
-            note={`of ${countText(health.sites.total)}`}
+            note={`of ${countText(health.sites.total)}${health.sites.missing > 0 ? ` (${countText(health.sites.missing)} without data)` : ''}`}
             level="bad"
             source={sites.loaded}
             points={sumOf(trends('sites'))}

@@ -79,7 +79,7 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
   it('has a next step on an empty server, and no good news while data is missing', async () => {
     await page.goto(`${server.url}/overview`)
     await page.getByRole('heading', { name: 'Next step: monitor something' }).waitFor()
-    await eventually(headline).toBe('No alerts firing')
+    await eventually(headline).toBe('No targets, and no alerts firing')
     await screenshot(page, 'overview-empty')
     await page.route(/targets\/overview/, (route) =>
       route.fulfill({ status: 500, contentType: 'text/plain', body: 'The disk has failed.' }),
