@@ -97,7 +97,7 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
     for (const width of [320, 1440]) {
       await page.setViewportSize({ width, height: 800 })
       await screenshot(page, `${name}-${width}`, { fullPage: true })
-      expect(await page.evaluate('document.querySelector("main").scrollWidth')).toBe(width)
+      expect(await page.getByRole('main').evaluate((main) => main.scrollWidth - main.clientWidth)).toBe(0)
       await expectAccessible(page)
     }
   }
@@ -125,9 +125,9 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
     ])
     const marks = machinesOn(page).locator('td [data-state]')
     expect(await marks.evaluateAll((all) => all.map(({ dataset }) => dataset.state))).toEqual(['bad', 'bad', 'bad', 'off', 'warning'])
-    await eventually(() => page.getByRole('status').innerText()).toBe('3 targets down, 1 machine without data')
+    await eventually(() => page.getByRole('main').getByRole('status').innerText()).toBe('3 targets down, 1 machine without data')
     await expectUsable(page, 'machines-500')
-    const trends = page.waitForResponse(/query_range.*node_cpu/)
+    const trends = page.waitForResponse((one) => one.url().endsWith('query_range') && one.request().postData().includes('node_cpu'))
     await page.getByRole('button', { name: 'Show 490 more' }).click()
     // Only the first rows have sparklines
     expect(new Set((await (await trends).json()).data.result.map(({ metric }) => metric.instance)).size).toBe(28)

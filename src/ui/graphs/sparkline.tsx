@@ -29,7 +29,8 @@ export function Sparkline({ points, range, text, low = 0, high = low, level, isI
   const steps = Math.round((endMs - startMs) / stepMs)
   const values = columnOf(points, startMs, stepMs, steps + 1)
   const top = Math.max(high, largest(values.filter((value) => value !== null)))
-  const runs = runsOf(values, (value) => height * (1 - (value - low) / (top - low || 1)))
+  const yOf = (value: number): number => height * (1 - (value - low) / (top - low || 1))
+  const runs = runsOf(values, yOf)
   /** The steps under the pointer, and where dragging began. */
   const [at, setAt] = useState<number | null>(null)
   const [from, setFrom] = useState<number | null>(null)
@@ -48,6 +49,7 @@ export function Sparkline({ points, range, text, low = 0, high = low, level, isI
     if (from !== null && Math.abs(to - from) > 1) zoom(startMs + Math.min(from, to) * stepMs, startMs + Math.max(from, to) * stepMs)
     setFrom(null)
   }
+  const dotAt = at ?? runs.at(-1)?.last
   const pointed = at === null ? null : (values[at] ?? null)
   return (
     <span
@@ -63,6 +65,7 @@ export function Sparkline({ points, range, text, low = 0, high = low, level, isI
         <path class={styles.area} d={runs.map(({ first, last, line }) => `M${first},${height} ${line} ${last},${height}`).join('')} />
         {/* With a segment of no length, a single point is drawn as a dot */}
         <path class={styles.line} d={runs.map(({ line }) => `M${line}h0`).join('')} />
+        {dotAt !== undefined && values[dotAt] !== null && <path class={styles.dot} d={`M${dotAt},${yOf(values[dotAt]!)}h0`} />}
         {at !== null && <path class={styles.cursor} d={`M${at},0V${height}H${from ?? at}V0`} />}
       </svg>
       {at !== null && (
