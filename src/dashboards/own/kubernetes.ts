@@ -10,23 +10,23 @@ const memory = (matchers: string, by: string): string => `sum by (${by}) (contai
 const share = (used: string, resource: string): string => `${used} / sum(kube_node_status_allocatable{resource="${resource}"})`
 
 const trouble = (matchers: string): Row => ({
-  title: 'Trouble',
+  title: 'Problems',
   panels: [
     {
-      ...graph('Pods that do not run', 'short', {
+      ...graph('Pods not running', 'short', {
         '{{namespace}} {{phase}}': `sum by (namespace, phase) (kube_pod_status_phase{${matchers}phase=~"Pending|Failed|Unknown"}) > 0`,
       }),
-      nothing: 'all pods run',
+      nothing: 'All pods are running',
     },
     {
       ...graph('Restarts in an hour', 'short', {
         '{{namespace}}/{{pod}}': `topk(15, sum by (namespace, pod) (increase(kube_pod_container_status_restarts_total{${matchers}container!=""}[1h])) > 0)`,
       }),
-      nothing: 'no restarts',
+      nothing: 'No restarts',
     },
     {
-      title: 'Why containers wait',
-      nothing: 'no container waits',
+      title: 'Waiting containers',
+      nothing: 'No container is waiting',
       kind: 'table',
       height: 7,
       queries: {
@@ -34,8 +34,8 @@ const trouble = (matchers: string): Row => ({
       },
     },
     {
-      title: 'Replicas that are missing',
-      nothing: 'no replica is missing',
+      title: 'Unavailable replicas',
+      nothing: 'All replicas are available',
       kind: 'table',
       height: 7,
       queries: {
@@ -57,7 +57,7 @@ export const cluster = dashboard({
       panels: [
         stat('Nodes ready', { ready: 'sum(kube_node_status_condition{condition="Ready", status="true"})' }),
         stat(
-          'Nodes in trouble',
+          'Nodes not ready',
           { trouble: 'sum(kube_node_status_condition{condition="Ready", status!="true"}) or vector(0)' },
           { worse: [1, 1] },
         ),
@@ -65,7 +65,7 @@ export const cluster = dashboard({
         gauge('CPU', { used: share(`sum(${rate('container_cpu_usage_seconds_total', real)})`, 'cpu') }, [0.75, 0.9]),
         gauge('Memory', { used: share(`sum(container_memory_working_set_bytes{${real}})`, 'memory') }, [0.75, 0.9]),
         gauge(
-          'Memory that is promised',
+          'Memory requested',
           { requested: share('sum(kube_pod_container_resource_requests{resource="memory"})', 'memory') },
           [0.85, 1],
         ),
@@ -111,7 +111,7 @@ const inNamespace = 'namespace="$namespace"'
 export const namespace = dashboard({
   uid: 'promhive-kubernetes-namespace',
   title: 'Kubernetes: namespace',
-  description: 'What the pods of a namespace use, and what they asked for.',
+  description: 'What the pods of a namespace use, and what they requested.',
   tags: ['kubernetes'],
   variables: [{ name: 'namespace', label: 'Namespace', query: 'label_values(kube_pod_info, namespace)' }],
   rows: [
@@ -120,11 +120,11 @@ export const namespace = dashboard({
       panels: [
         stack('CPU', 'short', { '{{pod}}': cpu(inNamespace, 'pod') }),
         stack('Memory', 'bytes', { '{{pod}}': memory(inNamespace, 'pod') }),
-        graph('Used of the memory that was asked for', 'percentunit', {
+        graph('Memory usage of requests', 'percentunit', {
           '{{pod}}': `${memory(inNamespace, 'pod')} / sum by (pod) (kube_pod_container_resource_requests{${inNamespace}, resource="memory"})`,
         }),
         {
-          ...graph('Held back by their limit', 'percentunit', {
+          ...graph('CPU throttling', 'percentunit', {
             '{{pod}}': `sum by (pod) (${rate('container_cpu_cfs_throttled_periods_total', inNamespace)}) / sum by (pod) (${rate('container_cpu_cfs_periods_total', inNamespace)})`,
           }),
           description: 'Share of the periods in which a container had used up its CPU time.',

@@ -41,29 +41,29 @@ export const machine = dashboard({
           ...tall,
           unit: 's',
           texts: { '-1': 'never' },
-          description: 'If it goes on as in the last six hours.',
+          description: 'Predicted from the trend of the last six hours.',
         },
       ],
     },
     {
       title: 'CPU and memory',
       panels: [
-        stack('CPU time by use', 'percentunit', {
+        stack('CPU by mode', 'percentunit', {
           '{{mode}}': `sum by (mode) (${rate('node_cpu_seconds_total', `${of}, mode!="idle"`)}) / ${cpus}`,
         }),
-        stack('Memory by use', 'bytes', {
+        stack('Memory usage', 'bytes', {
           used: `node_memory_MemTotal_bytes{${of}} - node_memory_MemFree_bytes{${of}} - node_memory_Buffers_bytes{${of}} - node_memory_Cached_bytes{${of}}`,
           'cache and buffers': `node_memory_Buffers_bytes{${of}} + node_memory_Cached_bytes{${of}}`,
           free: `node_memory_MemFree_bytes{${of}}`,
         }),
         graph('Load', 'short', { '1 min': `node_load1{${of}}`, '5 min': `node_load5{${of}}`, '15 min': `node_load15{${of}}` }),
         {
-          ...graph('Waiting for CPU, memory and disk', 'percentunit', {
+          ...graph('Pressure', 'percentunit', {
             CPU: rate('node_pressure_cpu_waiting_seconds_total'),
             memory: rate('node_pressure_memory_waiting_seconds_total'),
             disk: rate('node_pressure_io_waiting_seconds_total'),
           }),
-          description: 'Share of the time in which some process had to wait.',
+          description: 'Share of the time in which some process had to wait for CPU, memory or disk.',
         },
       ],
     },
@@ -91,7 +91,7 @@ export const machine = dashboard({
           '{{device}} received': `8 * ${rate('node_network_receive_bytes_total', networks)}`,
           '{{device}} sent': `8 * ${rate('node_network_transmit_bytes_total', networks)}`,
         }),
-        graph('Lost packets', 'pps', {
+        graph('Errors and dropped packets', 'pps', {
           '{{device}} errors': `${rate('node_network_receive_errs_total', networks)} + ${rate('node_network_transmit_errs_total', networks)}`,
           '{{device}} dropped': `${rate('node_network_receive_drop_total', networks)} + ${rate('node_network_transmit_drop_total', networks)}`,
         }),

@@ -6,10 +6,12 @@ const rate = (metric: string, more = ''): string => `rate(${metric}{${of}${more}
 const quantile = (share: number, metric: string, by = ''): string =>
   `histogram_quantile(${share}, sum by (le${by}) (${rate(`${metric}_bucket`)}))`
 
-const halfAndMost = (metric: string): Readonly<Record<string, string>> => ({
-  'half of them': quantile(0.5, metric),
-  '99 %': quantile(0.99, metric),
+const medianAndTail = (metric: string): Readonly<Record<string, string>> => ({
+  median: quantile(0.5, metric),
+  '99th percentile': quantile(0.99, metric),
 })
+
+const trend = { hasSparkline: true }
 
 export const promhive = dashboard({
   uid: 'promhive-self',
@@ -21,18 +23,18 @@ export const promhive = dashboard({
     {
       title: 'Now',
       panels: [
-        stat('Series', { series: `sum(prometheus_tsdb_head_series{${of}})` }),
-        stat('Samples per second', { samples: `sum(${rate('prometheus_tsdb_head_samples_appended_total')})` }),
+        stat('Series', { series: `sum(prometheus_tsdb_head_series{${of}})` }, trend),
+        stat('Samples per second', { samples: `sum(${rate('prometheus_tsdb_head_samples_appended_total')})` }, trend),
         stat('Targets down', { down: 'count(up == 0) or vector(0)' }, { worse: [1, 5] }),
-        stat('Alerts that fire', { alerts: 'count(ALERTS{alertstate="firing"}) or vector(0)' }, { worse: [1, 10] }),
-        stat('Memory', { memory: `sum(process_resident_memory_bytes{${of}})` }, { unit: 'bytes' }),
-        stat('CPU used', { used: `sum(${rate('process_cpu_seconds_total')})` }),
+        stat('Firing alerts', { alerts: 'count(ALERTS{alertstate="firing"}) or vector(0)' }, { worse: [1, 10] }),
+        stat('Memory', { memory: `sum(process_resident_memory_bytes{${of}})` }, { ...trend, unit: 'bytes' }),
+        stat('CPU cores used', { used: `sum(${rate('process_cpu_seconds_total')})` }, trend),
       ],
     },
     {
       title: 'Scraping',
       panels: [
-        graph('Samples taken in', 'short', {
+        graph('Ingested samples per second', 'short', {
           '{{instance}}': `sum by (instance) (${rate('prometheus_tsdb_head_samples_appended_total')})`,
         }),
         // The server's own histogram of scrapes stays empty unless a job has extra_scrape_metrics
@@ -40,9 +42,9 @@ export const promhive = dashboard({
         stack('Targets by pool', 'short', {
           '{{scrape_job}}': `sum by (scrape_job) (prometheus_target_scrape_pool_targets{${of}})`,
         }),
-        graph('Samples that were refused', 'short', {
+        graph('Rejected samples per second', 'short', {
           'out of order': `sum(${rate('prometheus_target_scrapes_sample_out_of_order_total')})`,
-          'twice at one time': `sum(${rate('prometheus_target_scrapes_sample_duplicate_timestamp_total')})`,
+          duplicate: `sum(${rate('prometheus_target_scrapes_sample_duplicate_timestamp_total')})`,
           'too old': `sum(${rate('prometheus_target_scrapes_sample_out_of_bounds_total')})`,
         }),
       ],
@@ -54,7 +56,7 @@ export const promhive = dashboard({
         graph('New series', 'short', { '{{instance}}': rate('prometheus_tsdb_head_series_created_total') }),
         stack('Size on disk', 'bytes', {
           blocks: `sum(prometheus_tsdb_storage_blocks_bytes{${of}})`,
-          log: `sum(prometheus_tsdb_wal_storage_size_bytes{${of}})`,
+          'write-ahead log': `sum(prometheus_tsdb_wal_storage_size_bytes{${of}})`,
         }),
         graph('Damage and failed writes', 'short', {
           'lost records': `sum(promhive_log_records_lost_total{${of}})`,
@@ -69,12 +71,12 @@ export const promhive = dashboard({
         graph('Requests by path', 'reqps', {
           '{{handler}}': `topk(10, sum by (handler) (${rate('prometheus_http_requests_total')}))`,
         }),
-        graph('Duration of queries', 's', halfAndMost('prometheus_engine_query_duration_histogram_seconds')),
+        graph('Duration of queries', 's', medianAndTail('prometheus_engine_query_duration_histogram_seconds')),
         {
-          ...graph('Rules that failed', 'short', {
+          ...graph('Failed rule evaluations', 'short', {
             '{{rule_group}}': `sum by (rule_group) (${rate('prometheus_rule_evaluation_failures_total')}) > 0`,
           }),
-          nothing: 'no rule failed',
+          nothing: 'No rule failed',
         },
         graph('Duration of rule groups', 's', {
           '{{rule_group}}': `topk(10, max by (rule_group) (prometheus_rule_group_last_duration_seconds{${of}}))`,
@@ -88,7 +90,7 @@ export const promhive = dashboard({
           '{{alertmanager}}': `sum by (alertmanager) (${rate('prometheus_notifications_sent_total')})`,
           '{{alertmanager}} failed': `sum by (alertmanager) (${rate('prometheus_notifications_errors_total')})`,
         }),
-        graph('Waiting to be sent', 'short', {
+        graph('Notification queue', 'short', {
           '{{instance}}': `sum by (instance) (prometheus_notifications_queue_length{${of}})`,
         }),
       ],
@@ -97,7 +99,7 @@ export const promhive = dashboard({
       title: 'Process',
       panels: [
         graph('Memory', 'bytes', { '{{instance}}': `process_resident_memory_bytes{${of}}` }),
-        graph('CPU used', 'short', { '{{instance}}': rate('process_cpu_seconds_total') }),
+        graph('CPU cores used', 'short', { '{{instance}}': rate('process_cpu_seconds_total') }),
       ],
     },
     {
@@ -105,7 +107,7 @@ export const promhive = dashboard({
       isCollapsed: true,
       panels: [
         { ...graph('Connected to NATS', 'bool_yes_no', { '{{instance}}': `promhive_cluster_nats_connected{${of}}` }), max: 1 },
-        graph('Records that wait for NATS', 'short', { '{{instance}}': `promhive_cluster_records_kept{${of}}` }),
+        graph('Spooled records', 'short', { '{{instance}}': `promhive_cluster_records_kept{${of}}` }),
         graph('Appended to the log', 'short', { '{{instance}}': rate('promhive_cluster_log_appends_total') }),
       ],
     },

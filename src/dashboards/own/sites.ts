@@ -29,7 +29,7 @@ export const sites = dashboard({
         stat('State', bySite(`sort_desc(1 - ${success})`), {
           isNamed: true,
           width: 24,
-          height: 5,
+          height: 4,
           worse: [1, 1],
           texts: { 0: 'up', 1: 'down' },
         }),

@@ -2,17 +2,19 @@
 // If a colour has too little contrast to the background, it is made darker or lighter.
 type Rgb = readonly [red: number, green: number, blue: number]
 
-const hues: Readonly<Record<string, Rgb>> = {
-  red: [224, 58, 72],
-  orange: [243, 135, 36],
-  yellow: [232, 196, 28],
-  green: [88, 171, 78],
-  blue: [72, 133, 228],
-  purple: [166, 95, 204],
-  gray: [140, 146, 153],
-  white: [255, 255, 255],
-  black: [0, 0, 0],
+const neutrals = { gray: [140, 146, 153], white: [255, 255, 255], black: [0, 0, 0] } as const
+/** The hues of the light theme are saturated, so that they stay clear when they are darkened for contrast. */
+const hues: Readonly<Record<Theme, Readonly<Record<string, Rgb>>>> = {
+  light: { red: [235, 52, 64], orange: [255, 122, 0], yellow: [250, 192, 0], green: [34, 176, 98], blue: [47, 116, 232], purple: [149, 88, 224], ...neutrals },
+  dark: { red: [250, 92, 100], orange: [255, 154, 60], yellow: [243, 205, 66], green: [78, 203, 133], blue: [94, 156, 255], purple: [181, 138, 247], ...neutrals },
+} // prettier-ignore
+
+/** The colours of series. Each has a contrast of 3:1 to its theme's background, and the same hue in both themes. */
+export const palettes: Readonly<Record<Theme, readonly string[]>> = {
+  light: ['#2f74e8', '#ea6f00', '#18a05a', '#9558e0', '#e0488f', '#0c9db5', '#b98b00', '#6d9f12', '#e5443b', '#6577a8'],
+  dark: ['#5e9cff', '#ff9a45', '#4ecb85', '#b58af7', '#f778b4', '#3cc5d9', '#f0c941', '#a3cf45', '#ff766c', '#97a6cf'],
 }
+
 /** Share of black or white in a shade. */
 const shades: Readonly<Record<string, number>> = { dark: -0.35, 'semi-dark': -0.18, light: 0.25, 'super-light': 0.5 }
 
@@ -20,9 +22,9 @@ const mixed = (a: Rgb, b: Rgb, share: number): Rgb => [0, 1, 2].map((i) => Math.
 const hexOf = (rgb: Rgb): string => `#${rgb.map((part) => part.toString(16).padStart(2, '0')).join('')}`
 
 /** Null if the text is not a colour. `transparent` is not one either. */
-export function readColor(text: string): Rgb | null {
+export function readColor(text: string, theme: Theme = 'light'): Rgb | null {
   const named = /^(?:(super-light|light|semi-dark|dark)-)?([a-z]+)$/.exec(text)
-  const hue = named === null ? undefined : hues[named[2] === 'grey' ? 'gray' : named[2]!]
+  const hue = named === null ? undefined : hues[theme][named[2] === 'grey' ? 'gray' : named[2]!]
   if (hue !== undefined) {
     const shade = shades[named![1] ?? ''] ?? 0
     return mixed(hue, shade < 0 ? [0, 0, 0] : [255, 255, 255], Math.abs(shade))
@@ -49,17 +51,20 @@ export function contrast(a: Rgb, b: Rgb): number {
   return (Math.max(one, other) + 0.05) / (Math.min(one, other) + 0.05)
 }
 
-export const grounds = { light: [255, 255, 255], dark: [28, 32, 36] } as const satisfies Record<string, Rgb>
+export const grounds = { light: [255, 255, 255], dark: [27, 26, 24] } as const satisfies Record<string, Rgb>
 export type Theme = keyof typeof grounds
 
-/** @param ratio minimum contrast: 4.5 for text, 3 for lines. Returns '' if the text is not a colour. */
+/** The contrast that colours need. Bars and arcs need little, because their value is written beside them. */
+export const ratios = { text: 4.5, largeText: 3, line: 3, area: 1.6 } as const
+
+/** @param ratio minimum contrast. Returns '' if the text is not a colour. */
 export function visible(text: string, theme: Theme, ratio: number): string {
-  const given = readColor(text)
+  const given = readColor(text, theme)
   if (given === null) return ''
   const ground = grounds[theme]
   let color = given
-  for (let i = 1; i <= 20 && contrast(color, ground) < ratio; i++)
-    color = mixed(given, theme === 'light' ? [0, 0, 0] : [255, 255, 255], i / 20)
+  for (let i = 1; i <= 40 && contrast(color, ground) < ratio; i++)
+    color = mixed(given, theme === 'light' ? [0, 0, 0] : [255, 255, 255], i / 40)
   return hexOf(color)
 }
 
@@ -74,9 +79,9 @@ const parts: Readonly<Record<string, string>> = { Gr: 'green', Yl: 'yellow', Rd:
 /** A colour of a scale such as `continuous-GrYlRd` or `continuous-blues`. @param share 0 to 1. */
 export function continuous(mode: string, share: number, theme: Theme): string {
   const name = mode.replace('continuous-', '')
-  const stops = (name.match(/Gr|Yl|Rd|Bl|Pu/g) ?? []).map((part) => hues[parts[part]!]!)
-  const one = hues[name.replace(/s$/, '')]
-  const all: readonly Rgb[] = stops.length > 1 ? stops : [mixed(grounds[theme], one ?? hues['blue']!, 0.25), one ?? hues['blue']!]
+  const stops = (name.match(/Gr|Yl|Rd|Bl|Pu/g) ?? []).map((part) => hues[theme][parts[part]!]!)
+  const one = hues[theme][name.replace(/s$/, '')] ?? hues[theme]['blue']!
+  const all: readonly Rgb[] = stops.length > 1 ? stops : [mixed(grounds[theme], one, 0.25), one]
   const at = Math.max(0, Math.min(1, Number.isFinite(share) ? share : 0)) * (all.length - 1)
   const from = Math.min(all.length - 2, Math.floor(at))
   return hexOf(mixed(all[from]!, all[from + 1]!, at - from))

@@ -1,7 +1,6 @@
 // How a field is shown: combines the settings of the panel with overrides for the field, and formats values with unit, colour and mappings.
 import type { FieldData, MappingData, OverrideData, PanelData } from '../../../protocols/http/dashboards.ts'
-import { colorOf } from '../graphs/line-colors.ts'
-import { continuous, visible, type Theme } from './colors.ts'
+import { continuous, palettes, visible, type Theme } from './colors.ts'
 import { nameOf, type Field, type Frame } from './frames.ts'
 import { ofRow } from './links.ts'
 import { tests } from './patterns/patterns.ts'
@@ -86,7 +85,7 @@ export function shownValue(
   const mapping = mappingFor(value, display.mappings ?? [])
   const color = visible(mapping?.color || colorFor(value, display, range, index, theme), theme, ratio)
   if (mapping !== undefined && mapping.text !== '') return { text: mapping.text, color }
-  if (value === null) return { text: display.noValue ?? 'no data', color }
+  if (value === null) return { text: display.noValue ?? 'No data', color }
   // The unit of a panel's numbers does not apply to its times
   if (kind === 'time')
     return { text: withUnit(value as number, /^(dateTime|time:)/.test(display.unit ?? '') ? display.unit : 'dateTimeAsIso'), color }
@@ -96,7 +95,7 @@ export function shownValue(
 export function colorFor(value: Cell, display: FieldData, range: Range, index: number, theme: Theme): string {
   const { colorMode = 'thresholds', color = '' } = display
   if (colorMode === 'fixed' || colorMode === 'shades') return color || 'green'
-  if (colorMode.startsWith('palette')) return colorOf(index)
+  if (colorMode.startsWith('palette')) return palettes[theme][index % palettes[theme].length]!
   if (typeof value !== 'number' || Number.isNaN(value)) return ''
   if (colorMode.startsWith('continuous')) return continuous(colorMode, (value - range.min) / (range.max - range.min || 1), theme)
   return thresholdColor(value, display.thresholds, range)

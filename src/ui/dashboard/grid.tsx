@@ -1,11 +1,15 @@
 // The rows and panels of a dashboard.
+import { ChevronDown, ChevronRight, LayoutDashboard } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { AnnotationData, DashboardData } from '../../../protocols/http/dashboards.ts'
 import { Button } from '../design/button.tsx'
-import { Problem } from '../design/notice.tsx'
+import { Empty } from '../design/empty.tsx'
+import { Notice, Problem } from '../design/notice.tsx'
+import { rangeBetween, type TimeRange } from '../time/range.ts'
 import { useAnnotations } from './annotations.ts'
 import { arranged, type Placed, type Section } from './arrange.ts'
+import styles from './dashboard-grid.module.css'
 import { usePageMarks } from './page-marks.ts'
 import { Panel } from './panels/panel.tsx'
 import type { Shown } from './queries.ts'
@@ -31,10 +35,13 @@ type PanelsProps = Readonly<{
   /** Null unless the dashboard is being edited. */
   toolsOf: ToolsOf | null
   link: (panel: string) => string
-  set: (values: Readonly<Record<string, string | null>>, replace?: boolean) => void
+  setRange: (range: TimeRange) => void
+  /** Maximizes a panel; with '' shows all panels again. */
+  view: (key: string) => void
 }>
 
-export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, viewed, isSolo, isOffline, link, toolsOf, set }: PanelsProps) {
+export function Panels(props: PanelsProps) {
+  const { dashboard, scope, isMarked, hasMarks, shown, time, viewed, isSolo, isOffline, link, toolsOf, setRange, view } = props
   const place = useRef<HTMLDivElement>(null)
   const [widthPx, setWidth] = useState(0)
   useEffect(() => {
@@ -66,12 +73,12 @@ export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, view
     time,
     isOffline,
     link,
-    zoom: (startMs: number, endMs: number) => set({ from: String(Math.round(startMs)), to: String(Math.round(endMs)) }),
-    view: isSolo || toolsOf !== null ? null : (key: string) => set({ viewPanel: key === '' ? null : key }),
+    zoom: (startMs: number, endMs: number) => setRange(rangeBetween(startMs, endMs)),
+    view: isSolo || toolsOf !== null ? null : view,
   }
   return (
-    <div ref={place} class="panels">
-      {gaps.length > 0 && <p class="notice name">Warning: graphs may lack alerts and restarts: {gaps[0]}</p>}
+    <div ref={place} data-rows>
+      {gaps.length > 0 && <Notice>Warning: graphs may lack alerts and restarts: {gaps[0]}</Notice>}
       {annotations.map(({ annotation: { name }, problem }) => problem !== '' && <Problem key={name} text={`Marks ${name}: ${problem}`} />)}
       {widthPx > 0 &&
         (alone !== undefined ? (
@@ -96,15 +103,15 @@ export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, view
             </Row>
           ))
         ))}
-      {all.length === 0 && <p class="empty">This dashboard has no panels yet.</p>}
-      {isCut && <p class="notice">There are more panels than can be shown: choose fewer values above.</p>}
+      {all.length === 0 && <Empty icon={LayoutDashboard} title="This dashboard has no panels yet." />}
+      {isCut && <Notice>There are more panels than can be shown: choose fewer values above.</Notice>}
     </div>
   )
 }
 
 /** A title with panels below it. The panels of a collapsed row load no data. */
 function Row({
-  section: { index, row, scope: own, panels, height },
+  section: { index, row, scope: own, panels },
   scope,
   isEdited,
   children,
@@ -124,16 +131,16 @@ function Row({
     count.current = panels.length
   }, [panels.length])
   return (
-    <div data-row={index} data-title={title}>
+    <div class={styles.row} data-row={index} data-title={title}>
       {hasTitle && (
-        <h2 class="row-title">
-          <Button aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
-            {isOpen ? '▾' : '▸'} {title} {!isOpen && <span class="quiet">({panels.length} panels)</span>}
+        <h2 class={styles.title}>
+          <Button kind="plain" icon={isOpen ? ChevronDown : ChevronRight} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+            {title} {!isOpen && <small>{panels.length === 1 ? '1 panel' : `${panels.length} panels`}</small>}
           </Button>
         </h2>
       )}
       {isOpen && panels.length > 0 && (
-        <div class="tiles" style={{ '--lines': String(height) }}>
+        <div class={styles.grid} data-grid>
           {children(isOpen)}
         </div>
       )}

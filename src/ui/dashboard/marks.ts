@@ -24,9 +24,9 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
     if (right < left) continue
     ctx.globalAlpha = kind === 'firing' ? 1 : toMs > fromMs ? 0.12 : 0.8
     ctx.fillStyle = {
-      restart: colors.waiting,
+      restart: visible('orange', colors.theme, 3),
       version: colors.main,
-      firing: { bad: colors.bad, warning: visible('orange', colors.theme, 3), off: colors.quiet }[level],
+      firing: { bad: visible('red', colors.theme, 3), warning: visible('orange', colors.theme, 3), off: colors.quiet }[level],
       file: visible(color, colors.theme, 3) || colors.main,
     }[kind]
     const width = Math.max(devicePixelRatio, right - left)

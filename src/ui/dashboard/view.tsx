@@ -1,67 +1,65 @@
 // An open dashboard: its controls and panels. The URL contains the time range, variables and a maximized panel, with Grafana's names.
+import { ExternalLink, LayoutDashboard, Minimize, SlidersHorizontal } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { AnnotationData, DashboardData } from '../../../protocols/http/dashboards.ts'
+import { Button, LinkButton } from '../design/button.tsx'
+import { Notice, Problem } from '../design/notice.tsx'
+import { PageHeader } from '../design/page-header.tsx'
 import { go } from '../navigation/address.ts'
+import { Previous } from '../parts/load-boundary.tsx'
+import { SwitchedOff } from '../parts/switched-off.tsx'
 import { nowMs, whileVisible, useNow } from '../server/clock.ts'
 import { useOutage } from '../server/outage.ts'
-import { Problem } from '../design/notice.tsx'
 import { zoneNamed, clockText } from '../text.ts'
-import { MarksControl, TimeControls, VariableControl } from './controls.tsx'
+import { resolveRange, useTimeRange, type TimeRange } from '../time/range.ts'
+import { TimePicker } from '../time/time-picker.tsx'
+import { durationMs } from '../time/times.ts'
+import { DashboardMenu, MarksControl, RefreshControl } from './controls.tsx'
+import styles from './dashboard-view.module.css'
 import { useDisplayMode } from './display-mode.ts'
 import { Panels, type ToolsOf } from './grid.tsx'
 import { followed } from './links.ts'
 import { loadFirstBodies } from './panels/body.tsx'
 import { linkAttributes } from './panels/data-links.tsx'
-import { narrowPx } from './panels/panel.tsx'
-import type { Shown } from './queries.ts'
-import { CopyLink, sharedLink } from './share.tsx'
-import { durationMs, timeOf } from '../time/times.ts'
+import { sharedLink } from './share.ts'
+import { VariableControl } from './variables/control.tsx'
 import { dependentsOf, useVariables } from './variables/state.ts'
 import { readable, shownText, type Scope } from './variables/variables.ts'
-import { Previous } from '../parts/load-boundary.tsx'
-import { SwitchedOff } from '../parts/switched-off.tsx'
-
-export function shownTime(from: string, to: string, now: number): Shown {
-  const endMs = timeOf(to, now, true) ?? now
-  const startMs = timeOf(from, now, false) ?? endMs - 6 * 3_600_000
-  return { startMs: Math.min(startMs, endMs - 1000), endMs, isRelative: from.startsWith('now') && to.startsWith('now') }
-}
 
 type Props = Readonly<{
   dashboard: DashboardData
   parameters: URLSearchParams
-  /** A button beside the title. */
+  /** A button at the top. If it has an icon, phones hide the text in its `span`. */
   action?: ComponentChildren
   /** While the dashboard is edited: the editor's bar, which stays in view, and its buttons for each panel. */
   editor?: Readonly<{ bar: ComponentChildren; toolsOf: ToolsOf }>
 }>
 
+/** Sets parameters of the address. With null, the value of the file applies again. */
+function set(values: Readonly<Record<string, string | readonly string[] | null>>): void {
+  const next = new URLSearchParams(location.search)
+  for (const [name, value] of Object.entries(values)) {
+    next.delete(name)
+    if (value !== null) for (const one of [value].flat()) next.append(name, one)
+  }
+  go('dashboard', next, false)
+}
+
 export function Dashboard({ dashboard, parameters, action, editor }: Props) {
-  const read = (name: 'from' | 'to' | 'refresh'): string => parameters.get(name) ?? dashboard[name]
-  const [from, to, refresh] = [read('from'), read('to'), read('refresh')]
-  const [now, setNow] = useState(nowMs)
-  const shown = useMemo(() => shownTime(from, to, now), [from, to, now])
-  useEffect(() => setNow(nowMs()), [from, to])
-  useEffect(() => {
-    const every = durationMs(refresh) ?? 0
-    if (every <= 0) return
-    return whileVisible(Math.max(1_000, every), () => setNow(nowMs()))
-  }, [refresh])
+  const leaveKiosk = (): void => set({ kiosk: null })
+  const mode = useDisplayMode(parameters, leaveKiosk)
+  // Wall displays and embedded panels show what their address says
+  const [range, setRange] = useTimeRange(dashboard, mode === '')
+  const { from, to } = range
+  const refresh = parameters.get('refresh') ?? dashboard.refresh
+  const { shown, loadedAtMs, again } = useShownTime(range, refresh)
   useEffect(() => loadFirstBodies(dashboard.panels), [dashboard])
   useEffect(() => {
     const before = document.title
     document.title = `${dashboard.title} – ${before.split(' – ').at(-1)!}`
     return () => void (document.title = before)
   }, [dashboard.title])
-  const set = (values: Readonly<Record<string, string | readonly string[] | null>>, replace = false): void => {
-    const next = new URLSearchParams(location.search)
-    for (const [name, value] of Object.entries(values)) {
-      next.delete(name)
-      if (value !== null) for (const one of [value].flat()) next.append(name, one)
-    }
-    go('dashboard', next, replace)
-  }
   const changed = useRef<ReadonlySet<string>>(new Set())
   const state = useVariables(dashboard, parameters, shown, `${from} ${to}`, changed)
   const choose = (name: string, values: readonly string[]): void => {
@@ -70,48 +68,69 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   }
   const time = new URLSearchParams({ from, to }).toString()
   const held = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
-  const choices = held
-    .filter(({ chosen }) => chosen.length > 0)
+  const chosen = held.filter((one) => one.chosen.length > 0)
+  const choices = chosen
     .map((one) => `${one.variable.label || one.variable.name}: ${shownText(one)}`)
+    .join(', ')
+    .slice(0, 200)
   // the URL takes precedence over the file
   const isMarked = ({ name, isOn }: AnnotationData): boolean => (parameters.get(`mark-${name}`) ?? String(isOn)) === 'true'
   const marked = dashboard.annotations.filter(({ isHidden }) => !isHidden)
   const hasMarks = parameters.get('marks') !== 'false'
-  const isNarrow = window.innerWidth < narrowPx
-  const mode = useDisplayMode(parameters, () => set({ kiosk: null }))
+  const [showsVariables, setShowsVariables] = useState(false)
+  const hasControls = mode === '' || mode === 'tv'
   const outage = useOutage()
   const link = (panel?: string): string => sharedLink(shown, state?.held ?? [], panel)
   const viewed = (mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''
   const zone = parameters.get('timezone') ?? ''
   return (
     <>
-      <div class="pinned dashboard-top" data-full-width data-undimmed>
+      <div class={styles.top} data-mode={mode} data-editing={editor !== undefined || undefined} data-full-width data-undimmed>
         {mode !== 'solo' && (
-          <div class="bar dashboard-bar">
-            <span class="dashboard-title">
-              {mode === '' && <a href="dashboards">‹ All</a>}
-              <h1 title={dashboard.description || dashboard.title}>{dashboard.title}</h1>
-              {mode === '' && action}
-            </span>
-            {mode !== 'kiosk' && (
-              <TimeControls from={from} to={to} refresh={refresh} shown={shown} set={set} again={() => setNow(nowMs())} />
+          <div class={styles.heading}>
+            <PageHeader
+              title={<span title={dashboard.description || dashboard.title}>{dashboard.title}</span>}
+              parent={mode === '' ? { link: 'dashboards', name: 'All dashboards' } : undefined}
+              aside={mode === 'kiosk' && <span class={styles.choices}>{choices}</span>}
+            />
+            {hasControls && (
+              <div class={styles.controls}>
+                <Button
+                  class={styles.unfold}
+                  icon={SlidersHorizontal}
+                  aria-label={`Variables and links. ${choices}`}
+                  aria-expanded={showsVariables}
+                  onClick={() => setShowsVariables(!showsVariables)}
+                >
+                  <span>{chosen.map(shownText).join(', ').slice(0, 200) || 'Options'}</span>
+                </Button>
+                <TimePicker range={range} set={setRange} />
+                <RefreshControl refresh={refresh} choose={(every) => set({ refresh: every })} again={again} />
+              </div>
             )}
+            <div class={styles.actions}>
+              {mode === '' && action}
+              {mode === '' && editor === undefined && (
+                <DashboardMenu dashboard={dashboard} link={link} enterKiosk={() => set({ kiosk: 'true' })} />
+              )}
+              {mode !== '' && <Button kind="plain" icon={Minimize} label="Exit kiosk mode" onClick={leaveKiosk} />}
+            </div>
           </div>
         )}
         {editor?.bar}
         {outage !== '' && (
-          <p class="problem outage" role="alert">
+          <Notice kind="bad" isOutage>
             {outage}
-          </p>
+          </Notice>
         )}
       </div>
-      {(mode === '' || mode === 'tv') && (
-        <details class="variables" open={!isNarrow}>
-          <summary class="name">{choices.join(', ').slice(0, 200) || 'Variables and links'}</summary>
-          <div class="bar">
-            {held.map((one) => (
-              <VariableControl key={one.variable.name} held={one} choose={(values) => choose(one.variable.name, values)} />
-            ))}
+      {hasControls && (
+        <div class={styles.variables} role="group" aria-label="Variables" data-open={showsVariables || undefined}>
+          {held.map((one) => (
+            <VariableControl key={one.variable.name} held={one} choose={(values) => choose(one.variable.name, values)} />
+          ))}
+          <div class={styles.options}>
+            {state !== null && <Links dashboard={dashboard} scope={state.scope} time={time} />}
             {marked.map((one) => (
               <MarksControl
                 key={one.name}
@@ -121,16 +140,11 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
               />
             ))}
             <MarksControl name="Alerts and restarts" isOn={hasMarks} set={(isOn) => set({ marks: isOn ? null : 'false' })} />
-            <span class="links push">
-              {state !== null && <Links dashboard={dashboard} scope={state.scope} time={time} />}
-              <CopyLink link={link} />
-            </span>
           </div>
-        </details>
+        </div>
       )}
-      {mode === 'kiosk' && choices.length > 0 && <p class="quiet name">{choices.join(', ').slice(0, 200)}</p>}
-      {shown.isRelative && !durationMs(refresh) && <Age sinceMs={now} />}
-      {zone !== '' && zoneNamed(zone) === null && <p class="notice">There is no time zone "{zone.slice(0, 100)}", so your own is used.</p>}
+      {shown.isRelative && !durationMs(refresh) && <Age sinceMs={loadedAtMs} />}
+      {zone !== '' && zoneNamed(zone) === null && <Notice>There is no time zone "{zone.slice(0, 100)}", so your own is used.</Notice>}
       {state?.problems.map((text) => (
         <Problem key={text} text={text} />
       ))}
@@ -150,7 +164,8 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
           isSolo={mode === 'solo'}
           isOffline={outage !== ''}
           link={link}
-          set={set}
+          setRange={setRange}
+          view={(key) => set({ viewPanel: key === '' ? null : key })}
         />
       )}
       {mode === '' && <SwitchedOff feature="Editing dashboards" />}
@@ -158,9 +173,21 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   )
 }
 
+/** The range in milliseconds. A relative range moves on with each refresh. */
+function useShownTime({ from, to }: TimeRange, refresh: string) {
+  const [loadedAtMs, setLoadedAt] = useState(nowMs)
+  const again = (): void => setLoadedAt(nowMs())
+  useEffect(again, [from, to])
+  useEffect(() => {
+    const everyMs = durationMs(refresh) ?? 0
+    return everyMs > 0 ? whileVisible(Math.max(1_000, everyMs), again) : undefined
+  }, [refresh])
+  return { shown: useMemo(() => resolveRange({ from, to }, loadedAtMs), [from, to, loadedAtMs]), loadedAtMs, again }
+}
+
 /** A dashboard that does not refresh still says "now" in its time range. */
 function Age({ sinceMs }: { sinceMs: number }) {
-  return useNow(60_000) - sinceMs > 5 * 60_000 && <p class="notice">Data of {clockText(sinceMs)}: automatic refresh is off.</p>
+  return useNow(60_000) - sinceMs > 5 * 60_000 && <Notice>Data of {clockText(sinceMs)}: automatic refresh is off.</Notice>
 }
 
 function Links({ dashboard, scope, time }: { dashboard: DashboardData; scope: Scope; time: string }) {
@@ -169,16 +196,11 @@ function Links({ dashboard, scope, time }: { dashboard: DashboardData; scope: Sc
       {dashboard.links.map((link, i) => {
         const found = link.url === '' && link.tags.length > 0 ? { title: link.title || link.tags.join(', '), href: `dashboards?${new URLSearchParams(link.tags.map((tag) => ['tag', tag])).toString()}`, isElsewhere: false } : followed(link, scope, time) // prettier-ignore
         return found === null ? null : (
-          <a key={i} class="button" {...linkAttributes(found)}>
-            {readable(found.title, scope)}
-          </a>
+          <LinkButton key={i} kind="plain" icon={found.isElsewhere ? ExternalLink : LayoutDashboard} {...linkAttributes(found)}>
+            <span>{readable(found.title, scope)}</span>
+          </LinkButton>
         )
       })}
-      {dashboard.isOwn && (
-        <a class="button" href={`api/promhive/dashboard?${new URLSearchParams({ uid: dashboard.uid, file: '1' }).toString()}`} download>
-          Save for Grafana
-        </a>
-      )}
     </>
   )
 }

@@ -1,16 +1,19 @@
 // /dashboard?uid=…: loads one dashboard, and follows the changes of its file.
+import { CopyPlus, LayoutDashboard, Pencil } from 'lucide'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { DashboardData } from '../../../protocols/http/dashboards.ts'
 import { go, useAddress } from '../navigation/address.ts'
 import { callApi } from '../server/api.ts'
 import { nowMs } from '../server/clock.ts'
 import { valuesForLabels } from '../dashboard/variables/options.ts'
-import { Dashboard, shownTime } from '../dashboard/view.tsx'
+import { Dashboard } from '../dashboard/view.tsx'
 import { editsDashboards, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
 import { Button } from '../design/button.tsx'
-import { Problem } from '../design/notice.tsx'
+import { Empty } from '../design/empty.tsx'
+import { Notice, Problem } from '../design/notice.tsx'
+import { resolveRange } from '../time/range.ts'
 
 /** An unchanged dashboard costs a response with status 304. */
 const pollEveryMs = 10_000
@@ -22,12 +25,17 @@ export default function DashboardPage() {
   // An unchanged dashboard stays the same object, so that nothing is drawn again
   const content = useMemo(() => JSON.stringify(answer?.data), [answer])
   const dashboard = useMemo(() => answer?.data, [content])
-  if (uid === '') return <p class="empty">Choose one on the page Dashboards.</p>
+  if (uid === '')
+    return (
+      <Empty icon={LayoutDashboard} title="No dashboard is selected">
+        Choose one from the <a href="dashboards">list of dashboards</a>.
+      </Empty>
+    )
   if (dashboard?.uid !== uid) return null
   return (
     <>
       {dashboard.conflict !== undefined && (
-        <p class="notice">This dashboard has a conflict: {dashboard.conflict}. The editor lists all versions; save the right one there.</p>
+        <Notice>This dashboard has a conflict: {dashboard.conflict}. The editor lists all versions; save the right one there.</Notice>
       )}
       <Opened key={`${uid} ${parameters.get('timezone')}`} dashboard={dashboard} parameters={parameters} reload={again} />
     </>
@@ -43,7 +51,7 @@ function Opened({ dashboard, parameters, reload }: OpenedProps) {
   useEffect(() => {
     if (!hasLabels) return
     const next = new URLSearchParams([...parameters].filter(([name]) => !name.startsWith('label-')))
-    const { startMs, endMs } = shownTime(next.get('from') ?? dashboard.from, next.get('to') ?? dashboard.to, nowMs())
+    const { startMs, endMs } = resolveRange({ from: next.get('from') ?? dashboard.from, to: next.get('to') ?? dashboard.to }, nowMs())
     const range = { start: String(startMs / 1000), end: String(endMs / 1000) }
     const own = new AbortController()
     // If this request fails, so does that for the variable's options, which shows the error
@@ -78,10 +86,12 @@ function Editable({ dashboard, parameters, reload }: OpenedProps) {
   if (isEditing && Editor !== null) return <Editor uid={uid} parameters={parameters} close={() => (reload(), setEditing(false))} />
   const action =
     readOnly === '' ? (
-      <Button onClick={() => setEditing(true)}>Edit</Button>
+      <Button icon={Pencil} onClick={() => setEditing(true)}>
+        <span>Edit</span>
+      </Button>
     ) : (
-      <Button title={`This dashboard cannot be changed: ${readOnly}`} onClick={() => setCopying(true)}>
-        Save a copy
+      <Button icon={CopyPlus} title={`This dashboard cannot be changed: ${readOnly}`} onClick={() => setCopying(true)}>
+        <span>Save a copy</span>
       </Button>
     )
   return (

@@ -1,8 +1,9 @@
 // Draws bars with their names: for the newest values, for the rows of a table, or for a histogram of values.
 import { largest } from '../../graphs/extremes.ts'
-import { visible } from '../colors.ts'
+import { ratios, visible } from '../colors.ts'
 import { rangeOf, shownValue, singlesOf, type Item } from '../fields.ts'
 import { choiceOf, Linked, type Linking } from './data-links.tsx'
+import styles from './panel-bars.module.css'
 import type { PanelProps } from './props.ts'
 import type { Cell } from '../reduce.ts'
 import { usePageColors } from '../theme-colors.ts'
@@ -11,26 +12,30 @@ import { withUnit } from '../units.ts'
 type Bar = Readonly<{ name: string; shortName?: string; value: Cell; item: Item }>
 
 const barsMax = 100
+/** The width that an upright bar needs for its name and value. */
+const uprightPxMin = 56
 
-function Bars({ bars, count, linking }: { bars: readonly Bar[]; count: number; linking: Linking }) {
+type BarsProps = Readonly<{ bars: readonly Bar[]; count: number; linking: Linking; isUpright?: boolean }>
+
+function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
   const colors = usePageColors()
   const numbers = bars.flatMap(({ value }) => (typeof value === 'number' && Number.isFinite(value) ? [value] : []))
   const most = Math.max(0, largest(numbers))
   return (
-    <div class="bars" tabIndex={0} role="group" aria-label="Values">
+    <div class={isUpright ? styles.upright : styles.bars} tabIndex={0} role="group" aria-label="Values">
       {bars.map(({ name, shortName = name, value, item }, i) => {
         const { min, max } = rangeOf({ min: 0, max: most || 1, ...item.display }, [])
-        const { text, color } = shownValue(value, item.display, { min, max }, item.index, colors.theme)
+        const { text, color } = shownValue(value, item.display, { min, max }, item.index, colors.theme, 1)
         const share = typeof value === 'number' ? Math.max(0, Math.min(1, (value - min) / (max - min || 1))) : 0
         return (
-          <div key={i} class="bar-of">
-            <span class="text" title={name.slice(0, 1000)}>
+          <div key={i} data-value>
+            <span class={styles.name} title={name.slice(0, 1000)}>
               {shortName.slice(0, 200)}
             </span>
-            <span class="track">
-              <i style={{ width: `${share * 100}%`, background: visible(color, colors.theme, 3) || colors.main }} />
+            <span class={styles.track}>
+              <i style={{ '--share': `${share * 100}%`, background: visible(color, colors.theme, ratios.area) || colors.main }} />
             </span>
-            <b style={color === '' ? {} : { color }}>
+            <b>
               <Linked choice={choiceOf(item, value, { name })} linking={linking}>
                 {text}
               </Linked>
@@ -43,9 +48,10 @@ function Bars({ bars, count, linking }: { bars: readonly Bar[]; count: number; l
   )
 }
 
-export default function BarsPanel({ panel, answer, linking }: PanelProps) {
+export default function BarsPanel({ panel, answer, linking, widthPx }: PanelProps) {
   const { singles, count } = singlesOf(panel, answer.frames)
-  return <Bars linking={linking} bars={singles} count={count} />
+  const isUpright = panel.options.orientation === 'vertical' && singles.length * uprightPxMin <= widthPx
+  return <Bars linking={linking} bars={singles} count={count} isUpright={isUpright} />
 }
 
 /** A bar for each number in each row, with the text or time of the row as its name. A series has one bar, for its newest value. */

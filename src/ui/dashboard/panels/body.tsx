@@ -5,6 +5,7 @@ import type { PanelKind } from '../../../../protocols/http/dashboards.ts'
 import type { PanelAnswer } from './data.ts'
 import type { Shown } from '../queries.ts'
 import { hasRows } from '../transformations/tables.ts'
+import { Message } from './message.tsx'
 import type { PanelProps } from './props.ts'
 import { useLoad } from '../../server/load.ts'
 
@@ -71,9 +72,5 @@ export function WhyEmpty({ answer, shown }: { answer: PanelAnswer; shown: Shown 
   const expr = answer.requests[0]?.expr ?? ''
   const explain = async (signal: AbortSignal) => (await import('../../queries/why-empty.ts')).whyEmpty(expr, shown.endMs, signal)
   const reason = useLoad(expr || null, explain).answer
-  return (
-    <p class="nothing">
-      <b>No data.</b> {reason}
-    </p>
-  )
+  return <Message title="No data">{reason}</Message>
 }

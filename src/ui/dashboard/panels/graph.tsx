@@ -1,20 +1,25 @@
 // Draws lines, areas, bars and points over time. All graphs of a page share the pointer and the zoom.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
-import { largest } from '../../graphs/extremes.ts'
 import { tickSteps } from '../../graphs/ticks.ts'
 import { timeText } from '../../text.ts'
-import { fitted, inChosenZone, timeTicks, zoomBy } from '../../graphs/canvas.ts'
+import { axisFont, fitted, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
+import { pointerOf, sharedCursor, timeAxis, valueAxis } from './axes.ts'
 import { choiceOf } from './data-links.tsx'
 import { isBeside, Legend } from './legend.tsx'
 import { axisRange, axisTexts, linesOf, type Line, type Lines } from './lines.ts'
 import { drawMarks, type Mark } from '../marks.ts'
+import styles from './panel-plot.module.css'
+import { Tooltip, type Pointer } from './tooltip.tsx'
 import type { PanelProps } from './props.ts'
 import { drawThresholds } from './thresholds.ts'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
 
 const keyOf = ({ item: { frame, field, name } }: Line): string => JSON.stringify([frame.ref, field.name, field.labels, name])
+
+/** `at` is the index of the time under the pointer, and `near` that of the nearest line. */
+type Pointed = Readonly<{ at: number; near: number | null; pointer: Pointer }>
 
 const spreadOf = (count: number): number => (count > 50 ? 0.6 : 1)
 
@@ -28,7 +33,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
   latest.current = { zoom, marks, linking }
   /** Position of the pointer, because a new graph does not know it. */
   const pointer = useRef<Readonly<{ left: number; top: number }> | null>(null)
-  const [pointed, setPointed] = useState<Readonly<{ at: number; left: number; top: number; near: number | null }> | null>(null)
+  const [pointed, setPointed] = useState<Pointed | null>(null)
   const drawn = useMemo(() => linesOf(answer.items, colors.theme), [answer, colors.theme])
   const { times, lines } = drawn
   const only = useMemo(() => {
@@ -52,7 +57,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
       ({ cursor: { idx, left = 0, top = 0 } }: uPlot) => {
         if (pointer.current === null) return
         pointer.current = { left, top }
-        setPointed(typeof idx === 'number' ? { at: idx, left: made.over.offsetLeft + left, top, near } : null)
+        setPointed(typeof idx === 'number' ? { at: idx, near, pointer: pointerOf(made) } : null)
       },
     ]
     // uPlot swallows the click that ends a zoom
@@ -81,23 +86,14 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
     }
   }, [only, drawn, shown.startMs, shown.endMs, colors])
   return (
-    <div class={`with-legend ${isBeside(panel.options.legend, widthPx) ? 'beside' : ''}`}>
+    <div class={styles.frame} data-beside={isBeside(panel.options.legend, widthPx) || undefined}>
       <div
         ref={place}
-        class="plot"
+        class={styles.plot}
         role="img"
         aria-label={`Graph of ${lines.length} series${panel.title === '' ? '' : `: ${panel.title}`}`}
-      >
-        {pointed !== null && (
-          <Pointed
-            lines={lines}
-            time={times[pointed.at]!}
-            pointed={pointed}
-            width={place.current?.clientWidth ?? 0}
-            events={eventsAt(marks, times, pointed.at)}
-          />
-        )}
-      </div>
+      />
+      {pointed !== null && pointed.at < times.length && <Values drawn={drawn} pointed={pointed} marks={marks} />}
       <Legend
         linking={linking}
         widthPx={widthPx}
@@ -123,43 +119,26 @@ function eventsAt(marks: readonly Mark[], times: readonly number[], at: number):
 }
 
 /** Shows the values at the time under the pointer, the largest first, and emphasizes the nearest line. */
-function Pointed({
-  lines,
-  time,
-  pointed,
-  width,
-  events,
-}: {
-  lines: readonly Line[]
-  time: number
-  pointed: { at: number; left: number; top: number; near: number | null }
-  width: number
-  events: readonly string[]
-}) {
+function Values({ drawn: { lines, times }, pointed, marks }: Readonly<{ drawn: Lines; pointed: Pointed; marks: readonly Mark[] }>) {
   const rows = lines
     .map((line, i) => ({ line, i, value: line.values[pointed.at] }))
     .filter((row): row is { line: Line; i: number; value: number } => typeof row.value === 'number')
-    .sort((a, b) => Number(b.i === pointed.near) - Number(a.i === pointed.near) || b.value - a.value)
-  // On the side of the pointer that has more room, and moved back by as much as it would stick out of the graph
-  const isLeft = pointed.left > width / 2
-  const roomPx = (isLeft ? pointed.left : width - pointed.left) - 12
-  const place = isLeft
-    ? { right: `${width - roomPx}px`, translate: `max(0px, 100% - ${roomPx}px)` }
-    : { left: `${width - roomPx}px`, translate: `min(0px, ${roomPx}px - 100%)` }
+    .sort((a, b) => b.value - a.value)
+  const shown = rows.slice(0, pointedMax)
+  const nearest = rows.slice(pointedMax).find(({ i }) => i === pointed.near)
+  if (nearest !== undefined) shown[pointedMax - 1] = nearest
   return (
-    <div class="pointed" style={place}>
-      <b>{timeText(time * 1000)}</b>
-      {rows.slice(0, pointedMax).map(({ line, i, value }) => (
-        <span key={i} class={i === pointed.near ? 'nearest' : ''}>
-          <i style={{ background: line.color }} /> <span class="text">{line.item.shortName.slice(0, 200)}</span>{' '}
-          <b>{withUnit(value, line.item.display.unit, line.item.display.decimals)}</b>
-        </span>
-      ))}
-      {rows.length > pointedMax && <span class="quiet">{rows.length - pointedMax} more</span>}
-      {events.map((text) => (
-        <span key={text}>{text.slice(0, 200)}</span>
-      ))}
-    </div>
+    <Tooltip
+      pointer={pointed.pointer}
+      title={timeText(times[pointed.at]! * 1000)}
+      rows={shown.map(({ line: { color, item }, i, value }) => ({
+        color,
+        name: item.shortName,
+        value: withUnit(value, item.display.unit, item.display.decimals),
+        isNearest: i === pointed.near,
+      }))}
+      notes={[...(rows.length > pointedMax ? [`${rows.length - pointedMax} more`] : []), ...eventsAt(marks, times, pointed.at)]}
+    />
   )
 }
 
@@ -169,23 +148,16 @@ function optionsOf(
   colors: PageColors,
   marksNow: () => readonly Mark[],
 ): Omit<uPlot.Options, 'width' | 'height'> {
-  const axis = {
-    stroke: colors.quiet,
-    grid: { stroke: colors.rule, width: 1 },
-    ticks: { stroke: colors.rule, width: 1 },
-    font: '11px system-ui, sans-serif',
-  }
   const names = [...scales.keys()]
   const sized = [...scales].map(([name, display], i): uPlot.Axis => {
     const isRight = display.axis === 'right' || (i > 0 && display.axis !== 'left')
     return {
-      ...axis,
+      ...valueAxis(colors),
       scale: name,
       side: isRight ? 1 : 3,
       show: display.axis !== 'hidden',
       ...(i > 0 && { grid: { show: false } }),
-      ...(display.axisLabel !== undefined && { label: display.axisLabel, labelSize: 18, labelFont: '11px system-ui, sans-serif' }),
-      size: (_self, texts) => 20 + 6.6 * Math.max(3, largest((texts ?? []).map((text) => text.length))),
+      ...(display.axisLabel !== undefined && { label: display.axisLabel, labelSize: 18, labelFont: axisFont }),
       ...((display.logBase ?? 0) === 0 && { incrs: tickSteps(display.unit) }),
       values: (_self, ticks) => axisTexts(ticks, display),
     }
@@ -193,19 +165,8 @@ function optionsOf(
   return {
     legend: { show: false },
     padding: [8, sized.some(({ side }) => side === 1) ? 0 : 8, 0, 0],
-    cursor: {
-      drag: { x: true, y: false },
-      focus: { prox: 20 },
-      points: { size: 5 },
-      // Selections are not shared, because one zoom changes all graphs
-      sync: {
-        key: 'dashboard',
-        scales: ['x', null],
-        setSeries: false,
-        filters: { pub: (type) => type === 'mousemove' || type === 'mouseleave' },
-      },
-    },
-    focus: { alpha: 0.3 },
+    cursor: { ...sharedCursor(), focus: { prox: 20, dist: distanceOf }, points: { size: 7 } },
+    focus: { alpha: 0.4 },
     ...inChosenZone(),
     scales: {
       x: { min: shown.startMs / 1000, max: shown.endMs / 1000 },
@@ -224,15 +185,7 @@ function optionsOf(
         }),
       ),
     },
-    axes: [
-      {
-        ...axis,
-        space: 70,
-        size: 32,
-        values: timeTicks,
-      },
-      ...sized,
-    ],
+    axes: [timeAxis(colors, shown), ...sized],
     bands: lines.flatMap(({ below, color, item }, i) =>
       below < 0 ? [] : [{ series: [i + 1, below + 1] as [number, number], fill: filled(color, item.display.fillOpacity) }],
     ),
@@ -244,7 +197,26 @@ function optionsOf(
   }
 }
 
+/** Only the graph under the pointer emphasizes a line. The others share just its time. */
+const distanceOf = (plot: uPlot, _series: number, _at: number, linePx: number, pointerPx: number): number =>
+  plot.over.matches(':hover') ? linePx - pointerPx : Infinity
+
 const filled = (color: string, opacity = 0): string => `${color}${Math.round(Math.max(0, Math.min(100, opacity)) * 2.55).toString(16).padStart(2, '0')}` // prettier-ignore
+
+/** More gradients than this are slow to draw, and cannot be distinguished. */
+const fadedMax = 10
+
+/** A fill that is strongest far from zero, so that overlapping areas stay clear. On average it has the opacity of the file. */
+const faded = (color: string, opacity: number, scale: string) => (plot: uPlot) => {
+  const { top, height } = plot.bbox
+  const zero = (plot.valToPos(0, scale, true) - top) / height
+  if (!Number.isFinite(zero)) return filled(color, opacity)
+  const gradient = plot.ctx.createLinearGradient(0, top, 0, top + height)
+  if (zero > 0) gradient.addColorStop(0, filled(color, opacity * 1.8))
+  gradient.addColorStop(Math.max(0, Math.min(1, zero)), filled(color, opacity * 0.2))
+  if (zero < 1) gradient.addColorStop(1, filled(color, opacity * 1.8))
+  return gradient
+}
 
 function seriesOf({ item: { display }, color, scale }: Line, points: number, lines: number): uPlot.Series {
   const {
@@ -257,13 +229,14 @@ function seriesOf({ item: { display }, color, scale }: Line, points: number, lin
     spansGaps = false,
   } = display
   const isPoints = drawStyle === 'points'
+  const isFaded = drawStyle === 'line' && (display.stacking ?? 'none') === 'none' && fillOpacity <= 25 && lines <= fadedMax
   return {
     scale,
     stroke: color,
-    width: isPoints ? 0 : lineWidth * (lineWidth === 1 ? 1.25 : 1),
+    width: isPoints ? 0 : lineWidth * (lineWidth === 1 && lines <= 30 ? 1.5 : 1),
     spanGaps: spansGaps,
     ...(isDashed && { dash: [6, 4] }),
-    ...(fillOpacity > 0 && !isPoints && { fill: filled(color, fillOpacity) }),
+    ...(fillOpacity > 0 && !isPoints && { fill: isFaded ? faded(color, fillOpacity, scale) : filled(color, fillOpacity) }),
     ...(drawStyle === 'bars' && { paths: uPlot.paths.bars!({ size: [spreadOf(points), 60] }) }),
     ...(isStepped && drawStyle === 'line' && { paths: uPlot.paths.stepped!({ align: 1 }) }),
     ...(isPoints && { paths: () => null }),

@@ -10,7 +10,7 @@ export function useHeatScale({ scheme, fill = '', isReversed = false }: HeatColo
   const schemes = useLater(scheme !== undefined, () => import('./heat-schemes.ts'))
   return useMemo(() => {
     if (scheme !== undefined && schemes !== null) return schemes.schemeScale(scheme, isReversed, page.theme)
-    const rgb = (readColor(fill) ?? readColor(page.main) ?? [128, 128, 128]).join(' ')
+    const rgb = (readColor(fill, page.theme) ?? readColor('blue', page.theme)!).join(' ')
     // A square root makes small counts visible next to large ones
     return (share) => `rgb(${rgb} / ${(0.08 + 0.92 * Math.sqrt(share)).toFixed(2)})`
   }, [scheme, fill, isReversed, page, schemes])

@@ -1,10 +1,14 @@
 // Draws the distribution of values over time: the colour of a cell shows how many values it has.
-import { useEffect, useMemo, useRef } from 'preact/hooks'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import { largest } from '../../graphs/extremes.ts'
-import { drawCells, fitted, inChosenZone, timeTicks, zoomBy } from '../../graphs/canvas.ts'
+import { drawCells, fitted, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
+import { timeText } from '../../text.ts'
+import { pointerOf, sharedCursor, timeAxis, valueAxis } from './axes.ts'
 import { useHeatScale } from './heat-colors.ts'
 import { heatOf } from './heat-rows.ts'
+import styles from './panel-plot.module.css'
+import { Tooltip, type Pointer } from './tooltip.tsx'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
@@ -15,6 +19,7 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
   const latest = useRef(zoom)
   latest.current = zoom
   const { times, rows } = useMemo(() => heatOf({ panel, answer }), [answer])
+  const [pointed, setPointed] = useState<Readonly<{ at: number; row: number; pointer: Pointer }> | null>(null)
   const { heatColors = {}, legend } = panel.options
   const scale = useHeatScale(heatColors, colors)
   const least = heatColors.min ?? 0
@@ -23,12 +28,6 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
   useEffect(() => {
     const box = place.current
     if (box === null) return
-    const axis = {
-      stroke: colors.quiet,
-      grid: { show: false },
-      ticks: { stroke: colors.rule, width: 1 },
-      font: '11px system-ui, sans-serif',
-    }
     const halfStep = ((times[1] ?? 60) - (times[0] ?? 0)) / 2
     const cells = times.flatMap((time, i) =>
       rows.flatMap(({ counts }, low) =>
@@ -41,28 +40,15 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
         width: box.clientWidth,
         height: Math.max(60, box.clientHeight),
         legend: { show: false },
-        cursor: {
-          drag: { x: true, y: false },
-          points: { show: false },
-          sync: {
-            key: 'dashboard',
-            scales: ['x', null],
-            setSeries: false,
-            filters: { pub: (type) => type === 'mousemove' || type === 'mouseleave' },
-          },
-        },
+        padding: [8, 8, 0, 0],
+        cursor: { ...sharedCursor(), points: { show: false } },
         ...inChosenZone(),
         scales: { x: { min: shown.startMs / 1000, max: shown.endMs / 1000 }, y: { range: [0, Math.max(1, rows.length)] } },
         axes: [
+          timeAxis(colors, shown),
           {
-            ...axis,
-            space: 70,
-            size: 32,
-            values: timeTicks,
-          },
-          {
-            ...axis,
-            size: (_self, texts) => 20 + 6.6 * Math.max(6, largest((texts ?? []).map((text) => text.length))),
+            ...valueAxis(colors),
+            grid: { show: false },
             splits: () => rows.flatMap((_, i) => (i % every === 0 ? [i + 1] : [])),
             values: (_self, ticks) => ticks.map((tick) => rows[tick - 1]?.name.slice(0, 24) ?? ''),
           },
@@ -70,6 +56,13 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
         series: [{}, { paths: () => null, points: { show: false } }],
         hooks: {
           draw: [(self) => drawCells(self, scale, cells)],
+          setCursor: [
+            (self) => {
+              const { idx, top = 0 } = self.cursor
+              const isPointed = typeof idx === 'number' && self.over.matches(':hover')
+              setPointed(isPointed ? { at: idx, row: Math.floor(self.posToVal(top, 'y')), pointer: pointerOf(self) } : null)
+            },
+          ],
           setSelect: zoomBy((startMs, endMs) => latest.current(startMs, endMs)),
         },
       },
@@ -79,16 +72,25 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
     return fitted(plot, box, () => Math.max(60, box.clientHeight))
   }, [times, rows, shown.startMs, shown.endMs, colors, scale])
   const stops = Array.from({ length: 17 }, (_, i) => scale(i / 16))
+  const row = pointed === null ? undefined : rows[pointed.row]
+  const count = pointed === null ? undefined : row?.counts[pointed.at]
   return (
-    <div class="with-legend">
+    <div class={styles.frame}>
       <div
         ref={place}
-        class="plot"
+        class={styles.plot}
         role="img"
         aria-label={`Heat map with ${rows.length} rows${panel.title === '' ? '' : `: ${panel.title}`}`}
       />
+      {pointed !== null && count !== undefined && (
+        <Tooltip
+          pointer={pointed.pointer}
+          title={timeText(times[pointed.at]! * 1000)}
+          rows={[{ color: scale(shareOf(count)), name: row!.name, value: withUnit(count, 'short') }]}
+        />
+      )}
       {legend?.isShown !== false && (
-        <p class="heat-legend">
+        <p class={styles.scale}>
           {withUnit(least, 'short')} <i style={{ backgroundImage: `linear-gradient(to right, ${stops.join(', ')})` }} />{' '}
           {withUnit(most, 'short')}
         </p>

@@ -1,4 +1,5 @@
 // The legend of a graph, with the figures that the file asks for. A click on a name shows only this line.
+import { Link } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { PanelOptions } from '../../../../protocols/http/dashboards.ts'
 import { choiceOf, Linked, type Linking } from './data-links.tsx'
@@ -6,9 +7,12 @@ import type { Line } from './lines.ts'
 import { reduced } from '../reduce.ts'
 import { withUnit } from '../units.ts'
 import { Button } from '../../design/button.tsx'
+import { Icon } from '../../design/icon.tsx'
+import styles from './panel-legend.module.css'
 
 const entriesStep = 40
-const names: Readonly<Record<string, string>> = { lastNotNull: 'last', firstNotNull: 'first', sum: 'total' }
+const names: Readonly<Record<string, string>> = { lastNotNull: 'Last', firstNotNull: 'First', sum: 'Total' }
+const nameOf = (calc: string): string => names[calc] ?? calc.charAt(0).toUpperCase() + calc.slice(1)
 
 type LegendProps = Readonly<{
   lines: readonly Line[]
@@ -38,26 +42,33 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
   const isTable = figures.length > 0 && (mode === 'table' || placement === 'right') && tablePx(figures) <= widthPx
   return (
     <div
-      class={`legend ${isTable ? 'as-table' : ''}`}
+      class={styles.legend}
+      data-table={isTable || undefined}
       style={{ '--figures': String(figures.length) }}
       tabIndex={0}
       role="group"
-      aria-label="Lines"
+      aria-label="Legend"
     >
       {isTable && (
-        <p class="entry quiet">
+        <p class={styles.head}>
           <span />
           {figures.map((calc) => (
-            <b key={calc}>{names[calc] ?? calc}</b>
+            <b key={calc}>{nameOf(calc)}</b>
           ))}
         </p>
       )}
       {all.slice(0, entries).map(({ line: { item, color }, index }) => (
-        <p key={index} class="entry">
+        <p key={index} class={styles.entry} data-hidden={(only !== null && only !== index) || undefined}>
           <span>
-            <Button class="series" aria-pressed={only === index} title={item.name.slice(0, 1000)} onClick={() => choose(index)}>
-              <i style={{ background: color }} class={item.display.isDashed === true ? 'dashed' : ''} />
-              <span class="text">{item.name.slice(0, 300)}</span>
+            <Button
+              kind="plain"
+              class={styles.series}
+              aria-pressed={only === index}
+              title={item.name.slice(0, 1000)}
+              onClick={() => choose(index)}
+            >
+              <i style={{ background: color }} data-dashed={item.display.isDashed || undefined} />
+              <span>{item.name.slice(0, 300)}</span>
             </Button>
             {item.display.links !== undefined && (
               <Linked
@@ -65,7 +76,7 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
                 linking={linking}
                 label={`Links of ${item.name.slice(0, 200)}`}
               >
-                ↗
+                <Icon of={Link} />
               </Linked>
             )}
           </span>
@@ -73,7 +84,7 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
             const value = reduced(item.field.values, calc)
             return (
               <b key={calc}>
-                {!isTable && <span class="quiet">{names[calc] ?? calc} </span>}
+                {!isTable && <span class="quiet">{nameOf(calc)} </span>}
                 {typeof value === 'number' ? withUnit(value, item.display.unit, item.display.decimals) : '–'}
               </b>
             )
@@ -81,7 +92,7 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
         </p>
       ))}
       {all.length > entries && (
-        <Button class="series" onClick={() => setEntries(entries + 5 * entriesStep)}>
+        <Button kind="link" onClick={() => setEntries(entries + 5 * entriesStep)}>
           {all.length - entries} more
         </Button>
       )}

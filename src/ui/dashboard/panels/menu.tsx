@@ -1,16 +1,20 @@
-// The items in the menu of a panel. Loaded when a menu is first opened.
-import type { PanelData } from '../../../../protocols/http/dashboards.ts'
+// The menus of a panel: its own, and the data links of a value. Loaded when a menu is first opened.
+import { BellPlus, ChartLine, Download, ExternalLink, LayoutDashboard, Maximize2 } from 'lucide'
+import type { LinkData, PanelData } from '../../../../protocols/http/dashboards.ts'
 import { download } from '../../browser/download.ts'
-import { Button } from '../../design/button.tsx'
-import { inputTime } from '../../parts/time-range.tsx'
+import { MenuItem, MenuItems, MenuRule } from '../../design/menu.tsx'
+import { Popover } from '../../design/popover.tsx'
 import { queryLink } from '../../text.ts'
 import { csvOf } from '../csv.ts'
 import type { Shown } from '../queries.ts'
-import { CopyLink } from '../share.tsx'
+import { followed, type Row } from '../links.ts'
+import { CopyLink } from '../menus.tsx'
+import { readable } from '../variables/variables.ts'
 import type { PanelAnswer } from './data.ts'
-import { LinkList, type Linking } from './data-links.tsx'
+import { linkAttributes, type LinkChoice, type Linking } from './data-links.tsx'
+import styles from './panel-menu.module.css'
 
-export type MenuProps = Readonly<{
+type MenuProps = Readonly<{
   title: string
   answer: PanelAnswer | null
   panel: PanelData
@@ -18,50 +22,79 @@ export type MenuProps = Readonly<{
   shown: Shown
   /** Returns a URL that shows this panel alone. */
   link: () => string
-  /** Null if the page has no other panels. */
-  view: (() => void) | null
-  isAlone: boolean
+  /** Null if the page shows no other panels. */
+  maximize: (() => void) | null
+  close: () => void
 }>
 
 /** Further queries are reached through the query page. */
 const draftsMax = 4
 
-export function MenuItems({
-  title,
-  answer,
-  panel,
-  linking,
-  shown,
-  link,
-  view,
-  isAlone,
-  close,
-}: MenuProps & Readonly<{ close: () => void }>) {
+export function PanelMenu({ title, answer, panel, linking, shown, link, maximize, close }: MenuProps) {
   const exprs = [...new Set((answer?.requests ?? []).map(({ expr }) => expr.trim()))]
   const items = answer?.items ?? []
   return (
-    <span class="choices">
+    <MenuItems>
+      {maximize !== null && (
+        <MenuItem icon={Maximize2} onClick={() => (close(), maximize())}>
+          Maximize
+        </MenuItem>
+      )}
       {exprs.length > 0 && (
-        <a href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}>Open as a query</a>
+        <MenuItem icon={ChartLine} href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}>
+          Open as a query
+        </MenuItem>
       )}
       {exprs.slice(0, draftsMax).map((expr) => (
-        <a key={expr} href={`draft?${new URLSearchParams({ expr }).toString()}`} title={expr.slice(0, 500)}>
-          Draft an alert{exprs.length > 1 && ` from ${answer!.requests.find((one) => one.expr.trim() === expr)!.query.ref}`}
-        </a>
+        <MenuItem key={expr} icon={BellPlus} href={`draft?${new URLSearchParams({ expr }).toString()}`}>
+          <span title={expr.slice(0, 500)}>
+            Draft an alert{exprs.length > 1 && ` from ${answer!.requests.find((one) => one.expr.trim() === expr)!.query.ref}`}
+          </span>
+        </MenuItem>
       ))}
-      {view !== null && <Button onClick={() => (close(), view())}>{isAlone ? 'Show all panels' : 'Show alone'}</Button>}
-      <CopyLink link={link} />
-      {items.length > 0 && <Button onClick={() => download(csvOf(items), 'text/csv', `${title || 'panel'}.csv`)}>Download CSV</Button>}
-      <LinkList links={panel.links} scope={linking.scope} time={linking.time} />
-    </span>
+      {(maximize !== null || exprs.length > 0) && <MenuRule />}
+      <CopyLink link={link} close={close} />
+      {items.length > 0 && (
+        <MenuItem icon={Download} onClick={() => (download(csvOf(items), 'text/csv', `${title || 'panel'}.csv`), close())}>
+          Download CSV
+        </MenuItem>
+      )}
+      {panel.links.length > 0 && <MenuRule />}
+      <LinkList links={panel.links} linking={linking} close={close} />
+    </MenuItems>
   )
 }
+
+type LinksProps = Readonly<{ linking: Linking; close: () => void }>
+
+/** Links that lead neither to a dashboard nor to a web address are named, too. */
+function LinkList({ links, row, linking: { scope, time }, close }: LinksProps & Readonly<{ links: readonly LinkData[]; row?: Row }>) {
+  return links.map((link, i) => {
+    const found = followed(link, scope, time, row)
+    return found === null ? (
+      <p key={i} class={styles.text}>
+        not shown: the link to {link.url.slice(0, 60)}
+      </p>
+    ) : (
+      <MenuItem key={i} icon={found.isElsewhere ? ExternalLink : LayoutDashboard} {...linkAttributes(found)} onClick={close}>
+        {readable(found.title, scope)}
+      </MenuItem>
+    )
+  })
+}
+
+export const ChosenLinks = ({ choice, anchor, ...others }: LinksProps & Readonly<{ choice: LinkChoice; anchor: HTMLElement }>) => (
+  <Popover anchor={{ current: anchor }} label="Links" close={others.close}>
+    <MenuItems>
+      <p class={styles.text}>{choice.row.name?.slice(0, 200)}</p>
+      <LinkList {...choice} {...others} />
+    </MenuItems>
+  </Popover>
+)
 
 /** The time range of the panel, in the form that /query has in its address. */
 function whenText({ startMs, endMs, isRelative }: Shown): string {
   const range = `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`
-  return new URLSearchParams([
-    ['g0.range_input', range],
-    ...(isRelative ? [] : [['g0.end_input', inputTime(endMs)] as [string, string]]),
-  ]).toString()
+  const end = new Date(endMs).toISOString().slice(0, 19).replace('T', ' ')
+  return new URLSearchParams([['g0.range_input', range], ...(isRelative ? [] : [['g0.end_input', end] as [string, string]])]).toString()
 }

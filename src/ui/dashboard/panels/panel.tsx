@@ -1,11 +1,15 @@
 // A panel with its title and menu. It sends its queries when it comes into view, and says which of its features are not supported.
+import { Bell, CircleSlash, EllipsisVertical, History, Info, Minimize2, type IconNode } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
-import { useLater } from '../../navigation/later.ts'
-import { useAway } from '../../design/away.ts'
+import { classes } from '../../design/classes.ts'
+import { Dropdown } from '../../design/popover.tsx'
+import { State } from '../../design/state.tsx'
 import { clockText } from '../../text.ts'
-import { ChosenLinks, type LinkChoice } from './data-links.tsx'
-import type { MenuProps } from './menu.tsx'
+import { later } from '../later.tsx'
+import type { LinkChoice, Linking } from './data-links.tsx'
+import { Message } from './message.tsx'
+import styles from './panel-frame.module.css'
 import { hasNoQueries, hasNoNumbers, isEmpty, useBody, WhyEmpty } from './body.tsx'
 import type { PanelProps } from './props.ts'
 import { useInView } from '../in-view.ts'
@@ -41,6 +45,14 @@ type Props = Readonly<{
   tools?: ComponentChildren
 }>
 
+const PanelMenu = later(async () => (await import('./menu.tsx')).PanelMenu)
+const ChosenLinks = later(async () => (await import('./menu.tsx')).ChosenLinks)
+
+/** On narrower pages, panels are placed one below the other. */
+const narrowPx = 640
+/** Numbers and gauges of at most this many columns stay side by side there. */
+const smallColumnsMax = 8
+
 const nothing: PanelAnswer = { requests: [], frames: [], items: [], problems: [], gaps: [], isCut: false }
 
 export function Panel(props: Props) {
@@ -54,8 +66,9 @@ export function Panel(props: Props) {
   const loaded = usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }, isInView)
   const isLoading = isInView && loaded.state !== 'current' && loaded.problem === ''
   const isStale = loaded.answer !== null && (loaded.state === 'outdated' || isOffline) && panel.queries.length > 0
-  const [chosenLinks, choose] = useState<LinkChoice | null>(null)
-  const linking = { scope, time, choose }
+  const header = useRef<HTMLElement>(null)
+  const [links, setLinks] = useState<Readonly<{ choice: LinkChoice; anchor: HTMLElement }> | null>(null)
+  const linking: Linking = { scope, time, choose: (choice, anchor = header.current!) => setLinks({ choice, anchor }) }
   const Body = useBody(panel.kind, wasSeen.current)
   const own = timeOfPanel(panel, shown, scope)
   const title = titleOf(panel, shown, widthPx, scrapeMs, scope)
@@ -67,64 +80,100 @@ export function Panel(props: Props) {
   return (
     <section
       ref={element}
-      class={`tile ${isInView ? '' : 'away'} ${panel.isTransparent ? 'bare' : ''} ${isAlone ? 'alone' : ''} ${isStale ? 'stale' : ''} kind-${panel.kind}`}
+      class={styles.panel}
+      data-panel={panel.kind}
+      data-small={(['stat', 'gauge'].includes(panel.kind) && width <= smallColumnsMax) || undefined}
+      data-away={!isInView || undefined}
+      data-transparent={panel.isTransparent || undefined}
+      data-alone={isAlone || undefined}
+      data-stale={isStale || undefined}
       style={style}
       aria-label={title || undefined}
       aria-busy={isLoading}
     >
-      <header>
+      <header ref={header}>
         <h3 title={title}>{title}</h3>
-        {panel.description !== '' && <Hint text={readable(panel.description, scope)} label="About this panel" />}
+        {panel.description !== '' && <Hint icon={Info} label="About this panel" text={readable(panel.description, scope)} />}
         {(panel.timeFrom !== '' || panel.timeShift !== '') && own.startMs !== shown.startMs && (
-          <span class="quiet small">since {clockText(own.startMs)}</span>
+          <Hint
+            icon={History}
+            label="This panel has its own time range"
+            text={`This panel shows ${clockText(own.startMs)} to ${clockText(own.endMs)}.`}
+            isProminent
+          />
         )}
-        {happened.count > 0 && <span class="quiet small">{happened.count} restarts, versions and alerts</span>}
+        {happened.count > 0 && (
+          <Hint
+            icon={Bell}
+            label={`${happened.count} restarts, versions and alerts`}
+            text={`${happened.count} restarts, versions and alerts are too many to mark. Zoom in to see them.`}
+          />
+        )}
         {isStale && (
-          <span class="state warning small late" title={loaded.problem}>
-            {isLoading ? 'Loading …' : `data of ${clockText(loaded.atMs)}`}
+          <span class={classes(styles.status, 'late')} title={loaded.problem}>
+            {isLoading ? 'Loading …' : <State of="warning">data of {clockText(loaded.atMs)}</State>}
           </span>
         )}
         {found !== null && found.gaps.length > 0 && (
-          <>
-            <span class="state warning small">incomplete</span>
-            <Hint text={found.gaps.join(' ')} label="What is missing" />
-          </>
+          <Dropdown
+            label="What is missing"
+            class={styles.note}
+            button={{ kind: 'plain', isSmall: true, class: styles.gaps, 'aria-label': 'What is missing' }}
+            text={<State of="warning">incomplete</State>}
+          >
+            {() => <span role="note">{found.gaps.join(' ').slice(0, 2000)}</span>}
+          </Dropdown>
         )}
+        <span class="push" />
         {props.tools}
-        <Menu
-          title={title}
-          answer={found}
-          panel={panel}
-          linking={linking}
-          shown={own}
-          link={() => link(key)}
-          view={view === null ? null : () => view(isAlone ? '' : key)}
-          isAlone={isAlone}
-        />
+        {isAlone && view !== null && <Button kind="plain" isSmall icon={Minimize2} label="Show all panels" onClick={() => view('')} />}
+        <Dropdown
+          label={`Menu of ${title || 'this panel'}`}
+          align="end"
+          button={{ kind: 'plain', isSmall: true, icon: EllipsisVertical, class: styles.menu }}
+        >
+          {(close) => (
+            <PanelMenu
+              title={title}
+              answer={found}
+              panel={panel}
+              linking={linking}
+              shown={own}
+              link={() => link(key)}
+              maximize={view === null || isAlone ? null : () => view(key)}
+              close={close}
+            />
+          )}
+        </Dropdown>
       </header>
-      {chosenLinks !== null && <ChosenLinks choice={chosenLinks} linking={linking} close={() => choose(null)} />}
-      {panel.missing !== '' && <p class={panel.kind === 'none' ? 'nothing' : 'remark'}>{panel.missing}</p>}
+      {links !== null && <ChosenLinks {...links} linking={linking} close={() => setLinks(null)} />}
+      {panel.missing !== '' &&
+        (panel.kind === 'none' ? (
+          <Message icon={CircleSlash}>{panel.missing}</Message>
+        ) : (
+          <p class={styles.remark} title={panel.missing}>
+            {panel.missing}
+          </p>
+        ))}
       {found?.problems.map((text) => (
         <Problem key={text} text={text} />
       ))}
-      {found?.isCut === true && <p class="remark">The first 1,000 series are shown.</p>}
+      {found?.isCut === true && <p class={styles.remark}>The first 1,000 series are shown.</p>}
       {panel.kind === 'none' ? null : loaded.state === 'failed' ? (
         <LoadBoundary of={[loaded]} />
       ) : found === null || Body === null ? (
-        <p class="quiet late">{wasSeen.current ? 'Loading …' : ''}</p>
+        wasSeen.current && <p class={classes(styles.loading, 'late')}>Loading …</p>
       ) : !hasNoQueries(panel.kind) && isEmpty(found) ? (
         found.problems.length === 0 &&
         (panel.queries.length === 0 ? (
-          <p class="nothing">It has no query.</p>
+          <Message title="No query" />
         ) : panel.field.noValue !== undefined ? (
-          <p class="nothing">{panel.field.noValue}</p>
+          <Message title={panel.field.noValue} />
         ) : (
           <WhyEmpty answer={found} shown={own} />
         ))
       ) : panel.kind === 'graph' && hasNoNumbers(found) ? (
-        <p class="nothing">
-          <b>No numbers.</b> All values are NaN, for example because there were no observations in this time.
-        </p>
+        <Message title="No numbers">All values are NaN, for example because there were no observations in this time.</Message>
       ) : (
         <LoadBoundary>
           <Body
@@ -144,32 +193,14 @@ export function Panel(props: Props) {
   )
 }
 
-/** On narrower pages, panels are placed one below the other. */
-export const narrowPx = 640
+type HintProps = Readonly<{ icon: IconNode; label: string; text: string; isProminent?: boolean }>
 
-function Hint({ text, label }: { text: string; label: string }) {
-  const [isOpen, setOpen] = useState(false)
-  return (
-    <span class="about">
-      <Button kind="plain" aria-label={label} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)} onBlur={() => setOpen(false)}>
-        i
-      </Button>
-      {isOpen && <span role="note">{text.slice(0, 2000)}</span>}
-    </span>
-  )
-}
-
-function Menu(props: MenuProps) {
-  const [isOpen, setOpen] = useState(false)
-  const close = (): void => setOpen(false)
-  const place = useAway<HTMLSpanElement>(isOpen, close)
-  const Items = useLater(isOpen, async () => (await import('./menu.tsx')).MenuItems)
-  return (
-    <span ref={place} class="menu">
-      <Button kind="plain" aria-expanded={isOpen} aria-label={`Menu of ${props.title || 'this panel'}`} onClick={() => setOpen(!isOpen)}>
-        ⋮
-      </Button>
-      {isOpen && Items !== null && <Items {...props} close={close} />}
-    </span>
-  )
-}
+const Hint = ({ icon, label, text, isProminent = false }: HintProps) => (
+  <Dropdown
+    label={label}
+    class={styles.note}
+    button={{ kind: 'plain', isSmall: true, icon, title: text.slice(0, 500), class: isProminent ? styles.prominent : styles.hint }}
+  >
+    {() => <span role="note">{text.slice(0, 2000)}</span>}
+  </Dropdown>
+)

@@ -1,7 +1,8 @@
 // Draws the shares of a whole, with a list of values and percentages.
-import { visible } from '../colors.ts'
+import { ratios, visible } from '../colors.ts'
 import { shownValue, singlesOf } from '../fields.ts'
 import { choiceOf, Linked } from './data-links.tsx'
+import styles from './panel-pie.module.css'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 
@@ -11,24 +12,33 @@ export default function PiePanel({ panel, answer, linking }: PanelProps) {
   const slices = singles.flatMap(({ name, shortName, value, item }, i) => {
     if (typeof value !== 'number' || !(value > 0)) return []
     const display = { colorMode: 'palette-classic', ...item.display }
-    const { text, color } = shownValue(value, display, { min: 0, max: 100 }, i, colors.theme, 3)
-    return [{ name, shortName, value, item, text, color: visible(color, colors.theme, 3) || colors.main }]
+    const { text, color } = shownValue(value, display, { min: 0, max: 100 }, i, colors.theme, 1)
+    return [{ name, shortName, value, item, text, color: visible(color, colors.theme, ratios.area) || colors.main }]
   })
   let from = 0
   return (
-    <div class="pie">
+    <div class={styles.pie}>
       <svg viewBox="-50 -50 100 100" aria-hidden="true">
-        {slices.map(({ value, color }, i) => {
+        {slices.map(({ value, color, name, text }, i) => {
           const start = from
           from += value / total
-          return <path key={i} d={slice(start, from, panel.options.isDonut === true ? 28 : 0)} fill={color} fill-rule="evenodd" />
+          return (
+            <path
+              key={i}
+              d={slice(start, from, panel.options.isDonut === true ? 31 : 0)}
+              fill={color}
+              data-whole={value === total || undefined}
+            >
+              <title>{`${name.slice(0, 200)}: ${text}`}</title>
+            </path>
+          )
         })}
       </svg>
       <ul tabIndex={0} aria-label="Shares">
         {slices.map(({ name, shortName, value, item, text, color }, i) => (
           <li key={i}>
             <i style={{ background: color }} />{' '}
-            <span class="text" title={name.slice(0, 1000)}>
+            <span class={styles.name} title={name.slice(0, 1000)}>
               {shortName.slice(0, 200)}
             </span>{' '}
             <b>
@@ -36,10 +46,10 @@ export default function PiePanel({ panel, answer, linking }: PanelProps) {
                 {text}
               </Linked>
             </b>{' '}
-            <span class="quiet">{Math.round((value / total) * 1000) / 10} %</span>
+            <span class="quiet">{Math.round((value / total) * 1000) / 10}%</span>
           </li>
         ))}
-        {count > singles.length && <li class="quiet">{count - singles.length} more</li>}
+        {count > singles.length && <li class={styles.more}>{count - singles.length} more</li>}
       </ul>
     </div>
   )

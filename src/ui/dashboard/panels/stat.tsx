@@ -1,61 +1,86 @@
 // Shows one large number for each series, with a small graph below it.
+import { Link } from 'lucide'
+import { Icon } from '../../design/icon.tsx'
+import { largest } from '../../graphs/extremes.ts'
 import { rangeOf, shownValue, singlesOf, type Single } from '../fields.ts'
-import { inkOn } from '../colors.ts'
+import { inkOn, ratios, visible } from '../colors.ts'
+import { cellsOf, fontSizeOf, useSize } from './cells.ts'
 import { choiceOf, Linked } from './data-links.tsx'
+import styles from './panel-values.module.css'
 import type { PanelProps } from './props.ts'
-import { usePageColors, type PageColors } from '../theme-colors.ts'
+import { usePageColors } from '../theme-colors.ts'
+import { lengthOf, ValueText } from './value-text.tsx'
+
+/** From this size on, text needs less contrast, and so keeps a brighter colour. */
+const largeTextPx = 24
+const namePx = 18
 
 export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
+  const { place, size } = useSize()
   const { singles, count } = singlesOf(panel, answer.frames)
-  const { orientation = 'auto' } = panel.options
-  return (
-    <div class={`stats ${orientation === 'horizontal' ? 'horizontal' : ''}`}>
-      {singles.map((single, i) => (
-        <Stat key={i} single={single} panel={panel} linking={linking} isAlone={singles.length === 1} colors={colors} />
-      ))}
-      {count > singles.length && <p class="quiet small">{count - singles.length} more</p>}
-    </div>
-  )
-}
-
-type StatProps = Pick<PanelProps, 'panel' | 'linking'> & Readonly<{ single: Single; isAlone: boolean; colors: PageColors }>
-
-function Stat({ single, panel, linking, isAlone, colors }: StatProps) {
-  const { name, shortName, value, item } = single
-  const { colorMode = 'value', graphMode = 'area', textMode = 'auto' } = panel.options
+  const { orientation, colorMode = 'value', graphMode = 'area', textMode = 'auto' } = panel.options
   const isFilled = colorMode.startsWith('background')
-  const { text, color } = shownValue(
-    value,
-    item.display,
-    rangeOf(item.display, [item.field]),
-    item.index,
-    colors.theme,
-    isFilled ? 1 : 4.5,
-    item.field.kind,
-  )
-  const showsName = textMode === 'name' || textMode === 'value_and_name' || (textMode === 'auto' && !isAlone)
-  const large = textMode === 'name' ? shortName : textMode === 'none' ? '' : text
-  const style = {
-    '--length': String(Math.max(4, large.length)),
-    ...(color !== '' && colorMode !== 'none' && (isFilled ? { background: color, color: inkOn(color) } : { color })),
-  }
+  const showsName = textMode === 'value_and_name' || (textMode === 'auto' && singles.length > 1)
+  const stats = singles.map((single) => {
+    const { value, item } = single
+    const { text, color } = shownValue(
+      value,
+      item.display,
+      rangeOf(item.display, [item.field]),
+      item.index,
+      colors.theme,
+      1,
+      item.field.kind,
+    )
+    const large = textMode === 'name' ? single.shortName : textMode === 'none' ? '' : text
+    return { ...single, text: large.slice(0, 300), color: colorMode === 'none' ? '' : color }
+  })
+  // In a list, each name stands beside its value
+  const isList = orientation === 'horizontal' && showsName && stats.length > 1
+  const cell = cellsOf(size, stats.length, 2.2, { width: isList ? Infinity : 72, height: showsName && !isList ? 44 : 24 })
+  const room = isList
+    ? { ...cell, width: cell.width / 2 }
+    : { width: cell.width - (isFilled ? 8 : 0), height: cell.height - (showsName ? namePx : 0) }
+  const fontPx = fontSizeOf(room, largest(stats.map(({ text }) => lengthOf(text))))
+  const style = { '--columns': String(cell.columns), '--cell': `${Math.floor(cell.height)}px` }
   return (
-    <div class="stat" style={style}>
-      {showsName && textMode !== 'name' && (
-        <span class="name-of" title={name.slice(0, 1000)}>
-          {shortName.slice(0, 200)}
-        </span>
-      )}
-      <b>
-        <Linked choice={choiceOf(item, value)} linking={linking}>
-          {large.slice(0, 300) || (item.display.links === undefined ? '' : '↗')}
-        </Linked>
-      </b>
-      {graphMode === 'area' && !isFilled && item.field.values.length > 2 && (
-        <Sparkline values={item.field.values} color={color || colors.main} />
-      )}
-    </div>
+    <>
+      <div ref={place} class={styles.cells} style={style} tabIndex={stats.length > 1 ? 0 : undefined}>
+        {stats.map(({ name, shortName, value, item, text, color }, i) => {
+          const ink = visible(color, colors.theme, fontPx >= largeTextPx ? ratios.largeText : ratios.text)
+          const hasGround = isFilled && color !== ''
+          return (
+            <div
+              key={i}
+              class={styles.stat}
+              style={hasGround ? { background: color, color: inkOn(color) } : {}}
+              data-value
+              data-filled={hasGround || undefined}
+              data-list={isList || undefined}
+            >
+              {showsName && (
+                <span class={styles.name} title={name.slice(0, 1000)}>
+                  {shortName.slice(0, 200)}
+                </span>
+              )}
+              <b style={{ fontSize: `${fontPx}px`, color: hasGround ? '' : ink }} title={text}>
+                <Linked choice={choiceOf(item, value)} linking={linking} {...(text === '' && { label: name })}>
+                  {text === '' && item.display.links !== undefined ? <Icon of={Link} /> : <ValueText text={text} />}
+                </Linked>
+              </b>
+              {graphMode === 'area' && !isList && room.height >= 48 && item.field.values.length > 2 && (
+                <Sparkline
+                  values={item.field.values}
+                  color={hasGround ? 'currentcolor' : visible(color || 'blue', colors.theme, ratios.area)}
+                />
+              )}
+            </div>
+          )
+        })}
+      </div>
+      {count > singles.length && <p class={styles.more}>{count - singles.length} more</p>}
+    </>
   )
 }
 
@@ -66,7 +91,7 @@ function Sparkline({ values, color }: { values: Single['item']['field']['values'
   if (numbers.length < 2) return null
   let [low, high] = [Infinity, -Infinity]
   for (const [, value] of numbers) [low, high] = [Math.min(low, value), Math.max(high, value)]
-  const y = (value: number): number => (high === low ? height / 2 : height - 1 - ((value - low) / (high - low)) * (height - 2))
+  const y = (value: number): number => (high === low ? height / 2 : height - 5 - ((value - low) / (high - low)) * (height - 7))
   const x = (i: number): string => ((i / (values.length - 1)) * width).toFixed(1)
   const points = numbers.map(([i, value]) => `${x(i)},${y(value).toFixed(1)}`)
   return (
@@ -74,9 +99,16 @@ function Sparkline({ values, color }: { values: Single['item']['field']['values'
       <polygon
         points={`${x(numbers[0]![0])},${height} ${points.join(' ')} ${x(numbers.at(-1)![0])},${height}`}
         fill={color}
-        opacity="0.15"
+        opacity="0.14"
       />
-      <polyline points={points.join(' ')} fill="none" stroke={color} stroke-width="1" vector-effect="non-scaling-stroke" />
+      <polyline
+        points={points.join(' ')}
+        fill="none"
+        stroke={color}
+        stroke-width="1.5"
+        stroke-linejoin="round"
+        vector-effect="non-scaling-stroke"
+      />
     </svg>
   )
 }

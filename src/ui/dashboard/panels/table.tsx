@@ -1,6 +1,7 @@
 // Shows a table. Series without transformations become one table, with a row for each series: its labels and its newest value.
+import { ChevronDown, ChevronUp } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
-import { inkOn } from '../colors.ts'
+import { inkOn, ratios, visible, type Theme } from '../colors.ts'
 import { itemsOf, rangeOf, shownValue, type Item, type Range, type ShownValue } from '../fields.ts'
 import type { Frame } from '../frames.ts'
 import { choiceOf, Linked, type LinkChoice, type Linking } from './data-links.tsx'
@@ -10,6 +11,9 @@ import { orderOf, transformations } from '../transformations/tables.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { Button } from '../../design/button.tsx'
 import { Choice } from '../../design/choices.tsx'
+import { Icon } from '../../design/icon.tsx'
+import tableStyles from '../../design/table.module.css'
+import styles from './panel-table.module.css'
 import { matches } from '../../text.ts'
 
 const rowsStep = 100
@@ -57,7 +61,7 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
       ranges.get(item)!,
       item.index,
       colors.theme,
-      4.5,
+      1,
       item.field.kind,
     )
   const order = useMemo(() => {
@@ -73,8 +77,8 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
   return (
     <>
       {tables.length > 1 && <TableChoice tables={tables} chosen={chosen} choose={choose} />}
-      <div class="table-of" tabIndex={0} role="group" aria-label={panel.title || 'Table'}>
-        <table>
+      <div class={styles.frame} tabIndex={0} role="group" aria-label={panel.title || 'Table'}>
+        <table class={tableStyles.table}>
           {!hidesHeader && (
             <thead>
               <tr>
@@ -82,16 +86,17 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
                   <th
                     key={i}
                     scope="col"
-                    class={classOf(item)}
+                    data-align={alignmentOf(item)}
                     {...(by === item && { 'aria-sort': sort.isDescending ? 'descending' : 'ascending' })}
                   >
                     <Button
+                      kind="link"
                       onClick={() =>
                         setSort({ name: item.name, isDescending: by === item ? !sort.isDescending : item.field.kind === 'number' })
                       }
                     >
                       {item.name.slice(0, 200)}
-                      {by === item && (sort.isDescending ? ' ▾' : ' ▴')}
+                      {by === item && <Icon of={sort.isDescending ? ChevronDown : ChevronUp} />}
                     </Button>
                     {item.display.isFilterable === true && (
                       <ColumnFilter
@@ -120,6 +125,7 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
                       range={ranges.get(item)!}
                       links={links}
                       linking={linking}
+                      theme={colors.theme}
                     />
                   )
                 })}
@@ -130,7 +136,7 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
             <tfoot>
               <tr>
                 {items.map((item, i) => (
-                  <td key={i} class={classOf(item)}>
+                  <td key={i} data-align={alignmentOf(item)}>
                     {item.field.kind === 'number' && (footer.fields.length === 0 || footer.fields.includes(item.name))
                       ? cellOf(
                           item,
@@ -146,21 +152,31 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
             </tfoot>
           )}
         </table>
-        {order.length > rows && <Button onClick={() => setRows(rows + 5 * rowsStep)}>{order.length - rows} more</Button>}
+        {order.length > rows && (
+          <Button isSmall onClick={() => setRows(rows + 5 * rowsStep)}>
+            Show {order.length - rows} more
+          </Button>
+        )}
       </div>
     </>
   )
 }
 
-type CellProps = ShownValue & Readonly<{ item: Item; value: Cell; range: Range; links: LinkChoice | null; linking: Linking }>
+type CellProps = ShownValue & Readonly<{ item: Item; value: Cell; range: Range; links: LinkChoice | null; linking: Linking; theme: Theme }>
 
-function TableCell({ item, value, text, color, range: { min, max }, links, linking }: CellProps) {
+function TableCell({ item, value, text, color, range: { min, max }, links, linking, theme }: CellProps) {
   const { cell = 'auto' } = item.display
   const isFilled = cell.startsWith('color-background') && color !== ''
-  const style = isFilled ? { background: color, color: inkOn(color) } : cell === 'color-text' && color !== '' ? { color } : {}
+  const style = isFilled
+    ? { background: color, color: inkOn(color) }
+    : cell === 'color-text' && color !== ''
+      ? { color: visible(color, theme, ratios.text) }
+      : {}
   return (
-    <td class={`${classOf(item)} ${text.length > unbrokenMax ? 'wraps' : ''}`} style={style}>
-      {cell.includes('gauge') && typeof value === 'number' && <Gauge share={(value - min) / (max - min || 1)} color={color} />}
+    <td data-align={alignmentOf(item)} data-long={text.length > unbrokenMax || undefined} style={style}>
+      {cell.includes('gauge') && typeof value === 'number' && (
+        <Gauge share={(value - min) / (max - min || 1)} color={visible(color, theme, ratios.area)} />
+      )}
       {links === null || text === '' ? (
         text.slice(0, 500)
       ) : (
@@ -184,19 +200,21 @@ const ColumnFilter = ({ name, text, set }: { name: string; text: string; set: (t
 
 function TableChoice({ tables, chosen, choose }: { tables: readonly Frame[]; chosen: number; choose: (index: number) => void }) {
   return (
-    <Choice
-      aria-label="Table"
-      value={String(chosen)}
-      choose={(i) => choose(Number(i))}
-      options={tables.map(({ ref, fields }, i) => {
-        const named = fields.find(({ legend }) => legend !== '')
-        return [String(i), named?.legend.slice(0, 100) ?? (ref || `Table ${i + 1}`)]
-      })}
-    />
+    <div class={styles.choice}>
+      <Choice
+        aria-label="Table"
+        value={String(chosen)}
+        choose={(i) => choose(Number(i))}
+        options={tables.map(({ ref, fields }, i) => {
+          const named = fields.find(({ legend }) => legend !== '')
+          return [String(i), named?.legend.slice(0, 100) ?? (ref || `Table ${i + 1}`)]
+        })}
+      />
+    </div>
   )
 }
 
-const classOf = ({ field, display }: Item): string =>
+const alignmentOf = ({ field, display }: Item): string =>
   display.align === 'right' || display.align === 'center' || display.align === 'left'
     ? display.align
     : field.kind === 'number'
@@ -204,7 +222,7 @@ const classOf = ({ field, display }: Item): string =>
       : ''
 
 const Gauge = ({ share, color }: { share: number; color: string }) => (
-  <span class="track">
+  <span class={styles.track}>
     <i style={{ width: `${Math.max(0, Math.min(1, share)) * 100}%`, background: color || 'var(--main)' }} />
   </span>
 )

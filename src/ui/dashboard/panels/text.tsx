@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { followed } from '../links.ts'
 import type { Sanitized } from '../sanitize.ts'
 import { readable, type Scope } from '../variables/variables.ts'
+import styles from './panel-text.module.css'
 import type { PanelProps } from './props.ts'
 
 /** Null if the text cannot be formatted. */
@@ -30,7 +31,7 @@ export default function TextPanel({ panel, scope, time }: PanelProps) {
     return () => void (isCurrent = false)
   }, [text, mode, time])
   return (
-    <div class="text-of" tabIndex={0} role="group" aria-label={panel.title || 'Text'}>
+    <div class={styles.text} tabIndex={0} role="group" aria-label={panel.title || 'Text'}>
       <div ref={container} />
       {missing.length > 0 && <p class="quiet small">not shown: {missing.join(', ')}</p>}
     </div>

@@ -1,6 +1,9 @@
 // Shows states over time, with a row for each series. Consecutive values that look the same become one field.
+import { useMemo, useState } from 'preact/hooks'
 import { inkOn, type Theme } from '../colors.ts'
 import { rangeOf, shownValue, type Item } from '../fields.ts'
+import styles from './panel-timeline.module.css'
+import { Tooltip, type Pointer } from './tooltip.tsx'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { clockText, timeText } from '../../text.ts'
@@ -9,44 +12,67 @@ const rowsMax = 60
 
 type Span = { text: string; color: string; fromMs: number; toMs: number }
 
-export default function TimelinePanel({ panel, answer, shown }: PanelProps) {
+export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelProps) {
   const colors = usePageColors()
-  const rows = answer.items.filter(({ field, display }) => field.kind !== 'time' && display.isHidden !== true)
+  const items = answer.items.filter(({ field, display }) => field.kind !== 'time' && display.isHidden !== true)
+  const merges = panel.options.mergesValues !== false
+  const rows = useMemo(
+    () => items.slice(0, rowsMax).map((item) => ({ item, spans: spansOf(item, merges, colors.theme) })),
+    [answer, merges, colors],
+  )
+  const [pointed, setPointed] = useState<Readonly<{ name: string; span: Span; pointer: Pointer }> | null>(null)
   const lengthMs = shown.endMs - shown.startMs || 1
   const share = (ms: number): number => Math.max(0, Math.min(100, ((ms - shown.startMs) / lengthMs) * 100))
   const ticks = [0, 0.25, 0.5, 0.75, 1].map((part) => shown.startMs + part * lengthMs)
   return (
-    <div class="timeline" tabIndex={0} role="group" aria-label={panel.title || 'States over time'}>
-      {rows.slice(0, rowsMax).map((item, i) => (
-        <div key={i} class="row-of">
-          <span class="text" title={item.name.slice(0, 1000)}>
+    <div
+      class={styles.timeline}
+      style={{ '--rows': String(Math.max(1, rows.length)) }}
+      tabIndex={0}
+      role="group"
+      aria-label={panel.title || 'States over time'}
+    >
+      {rows.map(({ item, spans }, i) => (
+        <div key={i} class={styles.row} data-value>
+          <span class={styles.name} title={item.name.slice(0, 1000)}>
             {item.shortName.slice(0, 200)}
           </span>
-          <span class="spans">
-            {spansOf(item, panel.options.mergesValues !== false, colors.theme).map(({ text, color, fromMs, toMs }) => {
+          <span class={styles.spans} onPointerOut={() => setPointed(null)}>
+            {spans.map((span) => {
+              const { text, color, fromMs, toMs } = span
               const width = share(toMs) - share(fromMs)
+              const hasRoom = (width / 100) * widthPx * 0.7 > 7 * text.length + 8
               return (
                 <i
                   key={fromMs}
-                  title={`${clockText(fromMs)}: ${text.slice(0, 200)}`}
-                  style={{ left: `${share(fromMs)}%`, width: `${width}%`, background: color || colors.main, color: inkOn(color) }}
+                  style={{
+                    left: `${share(fromMs)}%`,
+                    width: `${width}%`,
+                    background: color || colors.main,
+                    color: inkOn(color || colors.main),
+                  }}
+                  onPointerMove={({ clientX: x, clientY: y }) => setPointed({ name: item.shortName, span, pointer: { x, y } })}
                 >
-                  {width > 6 && panel.options.showValue !== 'never' ? text.slice(0, 60) : ''}
+                  {hasRoom && panel.options.showValue !== 'never' && text}
                 </i>
               )
             })}
           </span>
         </div>
       ))}
-      <div class="row-of quiet small">
-        <span />
-        <span class="ticks">
-          {ticks.map((ms) => (
-            <span key={ms}>{lengthMs / 4 < 60_000 ? timeText(ms).slice(11) : clockText(ms)}</span>
-          ))}
-        </span>
+      <div class={styles.ticks}>
+        {ticks.map((ms) => (
+          <span key={ms}>{lengthMs / 4 < 60_000 ? timeText(ms).slice(11) : clockText(ms)}</span>
+        ))}
       </div>
-      {rows.length > rowsMax && <p class="quiet small">{rows.length - rowsMax} more</p>}
+      {items.length > rowsMax && <p class="quiet small">{items.length - rowsMax} more</p>}
+      {pointed !== null && (
+        <Tooltip
+          pointer={pointed.pointer}
+          title={`${timeText(pointed.span.fromMs)} – ${clockText(pointed.span.toMs)}`}
+          rows={[{ color: pointed.span.color || colors.main, name: pointed.name, value: pointed.span.text }]}
+        />
+      )}
     </div>
   )
 }

@@ -1,7 +1,4 @@
 // Links that show others what this user sees.
-import { useState } from 'preact/hooks'
-import { copyText } from '../browser/copy.ts'
-import { Button } from '../design/button.tsx'
 import type { Shown } from './queries.ts'
 import type { Held } from './variables/variables.ts'
 
@@ -22,17 +19,4 @@ export function sharedLink({ startMs, endMs }: Shown, variables: readonly Held[]
     for (const value of chosen) searchParams.append(name, value)
   }
   return url.href
-}
-
-export function CopyLink({ link }: Readonly<{ link: () => string }>) {
-  const [isCopied, setCopied] = useState(false)
-  const copy = async (): Promise<void> => {
-    setCopied(await copyText(link()))
-    window.setTimeout(() => setCopied(false), 2_000)
-  }
-  return (
-    <Button title="The address, with the time and the variables that are shown now" onClick={() => void copy()}>
-      {isCopied ? 'Copied' : 'Copy link'}
-    </Button>
-  )
 }

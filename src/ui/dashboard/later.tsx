@@ -1,0 +1,10 @@
+// Keeps the contents of menus and popovers out of a dashboard's first load.
+import type { ComponentType } from 'preact'
+import { useLater } from '../navigation/later.ts'
+
+/** A component whose code is loaded when it is first rendered. */
+export const later = <P extends object>(load: () => Promise<ComponentType<P>>) =>
+  function Later(props: P) {
+    const Loaded = useLater(true, load)
+    return Loaded && <Loaded {...props} />
+  }

@@ -1,0 +1,54 @@
+// The items of the menus at the top of a dashboard.
+import { Check, Download, Link, Monitor } from 'lucide'
+import { useEffect, useState } from 'preact/hooks'
+import type { DashboardData } from '../../../protocols/http/dashboards.ts'
+import { copyText } from '../browser/copy.ts'
+import { MenuItem, MenuItems } from '../design/menu.tsx'
+
+const intervals = ['', '5s', '10s', '30s', '1m', '5m', '15m', '30m', '1h']
+
+export const Intervals = ({ refresh, choose }: Readonly<{ refresh: string; choose: (every: string) => void }>) => (
+  <MenuItems>
+    {[...new Set([...intervals, refresh])].map((every) => (
+      <MenuItem key={every} isChosen={every === refresh} onClick={() => choose(every)}>
+        {every === '' ? 'Off' : `Every ${every}`}
+      </MenuItem>
+    ))}
+  </MenuItems>
+)
+
+export type ActionsProps = Readonly<{ dashboard: DashboardData; link: () => string; enterKiosk: () => void; close: () => void }>
+
+export const Actions = ({ dashboard: { uid, isOwn }, link, enterKiosk, close }: ActionsProps) => (
+  <MenuItems>
+    <CopyLink link={link} close={close} />
+    <MenuItem icon={Monitor} onClick={enterKiosk}>
+      Kiosk mode
+    </MenuItem>
+    {isOwn && (
+      <MenuItem
+        icon={Download}
+        href={`api/promhive/dashboard?${new URLSearchParams({ uid, file: '1' }).toString()}`}
+        download
+        onClick={close}
+      >
+        Save for Grafana
+      </MenuItem>
+    )}
+  </MenuItems>
+)
+
+/** The menu stays open for a moment, to confirm the copy. */
+export function CopyLink({ link, close }: Pick<ActionsProps, 'link' | 'close'>) {
+  const [isCopied, setCopied] = useState(false)
+  useEffect(() => {
+    if (!isCopied) return
+    const timer = window.setTimeout(close, 1_000)
+    return () => window.clearTimeout(timer)
+  }, [isCopied])
+  return (
+    <MenuItem icon={isCopied ? Check : Link} onClick={() => void copyText(link()).then(setCopied)}>
+      <span aria-live="polite">{isCopied ? 'Copied' : 'Copy link'}</span>
+    </MenuItem>
+  )
+}

@@ -1,0 +1,46 @@
+// What the graphs and heat maps of a dashboard have in common: the style of their axes, and one pointer for all of them.
+import type uPlot from 'uplot'
+import { axisFont, timeTicks } from '../../graphs/canvas.ts'
+import { largest } from '../../graphs/extremes.ts'
+import type { Shown } from '../queries.ts'
+import type { PageColors } from '../theme-colors.ts'
+import type { Pointer } from './tooltip.tsx'
+
+const axisOf = (colors: PageColors): uPlot.Axis => ({ stroke: colors.quiet, font: axisFont, ticks: { show: false }, gap: 6 })
+
+export const valueAxis = (colors: PageColors): uPlot.Axis => ({
+  ...axisOf(colors),
+  grid: { stroke: colors.rule, width: 1 },
+  size: (_self, texts) => 10 + 6.4 * Math.max(3, largest((texts ?? []).map((text) => text.length))),
+})
+
+const dayMs = 86_400_000
+
+export function timeAxis(colors: PageColors, { startMs, endMs, isRelative }: Shown): uPlot.Axis {
+  // The last hours need no date, which would take a second line in every graph
+  const isRecent = isRelative && endMs - startMs <= dayMs
+  return {
+    ...axisOf(colors),
+    grid: { show: false },
+    space: 70,
+    size: isRecent ? 22 : 36,
+    values: (...args: Parameters<typeof timeTicks>) => timeTicks(...args).map((text) => (isRecent ? text.split('\n')[0]! : text)),
+  }
+}
+
+export const sharedCursor = (): uPlot.Cursor => ({
+  y: false,
+  drag: { x: true, y: false },
+  // Selections are not shared, because one zoom changes all graphs
+  sync: {
+    key: 'dashboard',
+    scales: ['x', null],
+    setSeries: false,
+    filters: { pub: (type) => type === 'mousemove' || type === 'mouseleave' },
+  },
+})
+
+export function pointerOf({ over, cursor: { left = 0, top = 0 } }: uPlot): Pointer {
+  const { x, y } = over.getBoundingClientRect()
+  return { x: x + left, y: y + top }
+}

@@ -1,0 +1,51 @@
+// Divides a panel into equal cells for its numbers or gauges, and chooses the size of their text.
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+
+export type Size = Readonly<{ width: number; height: number }>
+
+/** The size of an element, which is zero during the first rendering. */
+export function useSize() {
+  const place = useRef<HTMLDivElement>(null)
+  const [size, setSize] = useState<Size>({ width: 0, height: 0 })
+  useLayoutEffect(() => {
+    const box = place.current!
+    const measure = (): void => {
+      const { offsetWidth: width, offsetHeight: height } = box
+      setSize((before) => (before.width === width && before.height === height ? before : { width, height }))
+    }
+    const watch = new ResizeObserver(measure)
+    measure()
+    watch.observe(box)
+    return () => watch.disconnect()
+  }, [])
+  return { place, size }
+}
+
+export const cellGapPx = 4
+
+/**
+ * The number of columns with which content is largest, and the size of a cell. If the cells would be smaller than `least`, they
+ * overflow downwards.
+ * @param aspect the width of the content divided by its height.
+ */
+export function cellsOf(area: Size, count: number, aspect: number, least: Size): Size & Readonly<{ columns: number }> {
+  const share = (px: number, parts: number): number => (px - cellGapPx * (parts - 1)) / parts
+  let best = { columns: 1, width: area.width, height: share(area.height, Math.max(1, count)) }
+  for (let columns = 2; columns <= count && share(area.width, columns) >= least.width; columns++) {
+    const cell = { columns, width: share(area.width, columns), height: share(area.height, Math.ceil(count / columns)) }
+    if (best.height < least.height || Math.min(cell.width / aspect, cell.height) > Math.min(best.width / aspect, best.height)) best = cell
+  }
+  return count > 1 ? { ...best, height: Math.max(least.height, best.height) } : best
+}
+
+const fontSizesPx = [64, 44, 32, 26, 20, 16, 14, 12]
+/** Shorter texts get no larger font, so that the numbers of neighbouring panels usually have the same size. */
+const lengthMin = 7
+const characterWidth = 0.6
+
+/** The largest of a few font sizes at which a text of this length fits into a cell. */
+export function fontSizeOf({ width, height }: Size, length: number): number {
+  const fits = (px: number): boolean =>
+    px * characterWidth * Math.max(lengthMin, length) <= width && px <= Math.max(height * 0.36, Math.min(26, height * 0.75))
+  return fontSizesPx.find(fits) ?? fontSizesPx.at(-1)!
+}

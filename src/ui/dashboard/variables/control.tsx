@@ -1,0 +1,93 @@
+// The control of a variable: its name and its value, which a popover changes.
+import { ChevronDown, ListFilterPlus, X } from 'lucide'
+import { useState } from 'preact/hooks'
+import { Button } from '../../design/button.tsx'
+import { Icon } from '../../design/icon.tsx'
+import { Dropdown } from '../../design/popover.tsx'
+import { later } from '../later.tsx'
+import styles from './dashboard-variable.module.css'
+import { readFilter } from './filters.ts'
+import { allValue, shownText, type Held } from './variables.ts'
+
+const ValueList = later(async () => (await import('./value-list.tsx')).ValueList)
+const FilterForm = later(async () => (await import('./filter-form.tsx')).FilterForm)
+
+type Props = Readonly<{ held: Held; choose: (values: readonly string[]) => void }>
+type LabelledProps = Props & Readonly<{ label: string }>
+
+export function VariableControl({ held, choose }: Props) {
+  const { variable, chosen } = held
+  const label = variable.label || variable.name
+  if (variable.kind === 'filters') return <Filters held={held} label={label} choose={choose} />
+  if (variable.kind !== 'text') return <Values held={held} label={label} choose={choose} />
+  return (
+    <label class={styles.text}>
+      <span class={styles.label}>{label}</span>
+      <input value={chosen[0] ?? ''} onChange={(event) => choose([event.currentTarget.value])} />
+    </label>
+  )
+}
+
+function Values({ held, label, choose }: LabelledProps) {
+  const { variable, chosen, isAuto = false } = held
+  /** Several values are applied when the list closes, because each change makes all panels send their queries again. */
+  const [pending, setPending] = useState<readonly string[] | null>(null)
+  const apply = (): void => {
+    setPending(null)
+    if (pending !== null && pending.join('\0') !== chosen.join('\0')) choose(pending.length === 0 && variable.hasAll ? [allValue] : pending)
+  }
+  const text = isAuto ? `auto (${chosen[0]})` : shownText(held).slice(0, 200) || 'None'
+  return (
+    <Dropdown
+      label={label}
+      button={{ class: styles.variable, 'aria-label': `${label}: ${text}` }}
+      text={[<span class={styles.label}>{label}</span>, <span class={styles.value}>{text}</span>, <Icon of={ChevronDown} />]}
+      onClose={apply}
+    >
+      {(close) => (
+        <ValueList
+          held={held}
+          label={label}
+          selected={pending ?? chosen}
+          select={variable.isMulti ? setPending : (values) => (choose(values), close())}
+          close={close}
+        />
+      )}
+    </Dropdown>
+  )
+}
+
+/** The matchers that users have added to all queries of the dashboard. */
+function Filters({ held: { chosen, variable }, label, choose }: LabelledProps) {
+  return (
+    <span class={styles.filters} role="group" aria-label={label}>
+      {chosen.map((text) => {
+        const filter = readFilter(text)
+        if (filter === null) return null
+        const name = `${filter.label} ${filter.operator} ${filter.value}`.slice(0, 200)
+        return (
+          <Button
+            key={text}
+            class={styles.variable}
+            title="Remove this filter"
+            aria-label={`Remove ${name}`}
+            onClick={() => choose(chosen.filter((one) => one !== text))}
+          >
+            <span class={styles.label}>
+              {filter.label} {filter.operator}
+            </span>
+            <span class={styles.value}>{filter.value.slice(0, 200)}</span>
+            <Icon of={X} />
+          </Button>
+        )
+      })}
+      <Dropdown
+        label="New filter"
+        button={{ kind: 'plain', icon: ListFilterPlus, 'aria-label': `Add a filter to ${label}` }}
+        text="Add a filter"
+      >
+        {(close) => <FilterForm variable={variable} add={(text) => (choose([...chosen, text]), close())} />}
+      </Dropdown>
+    </span>
+  )
+}

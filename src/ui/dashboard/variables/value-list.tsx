@@ -1,0 +1,91 @@
+// The values of a variable, in a popover. In a long list, a typed text may also be used as a value or pattern, such as `web-.*`.
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { Button } from '../../design/button.tsx'
+import { MenuItem, MenuItems } from '../../design/menu.tsx'
+import styles from './dashboard-values.module.css'
+import { allValue, valuesOf, type Held } from './variables.ts'
+
+/** A variable with more options than this gets a search field. */
+const listedMax = 10
+const shownMax = 200
+const autoValue = '$__auto'
+
+type Props = Readonly<{
+  held: Held
+  label: string
+  selected: readonly string[]
+  select: (values: readonly string[]) => void
+  close: () => void
+}>
+
+export function ValueList({ held, label, selected, select, close }: Props) {
+  const { variable, options, isAuto = false } = held
+  const [typed, setTyped] = useState('')
+  const search = useRef<HTMLInputElement>(null)
+  useEffect(() => search.current?.focus({ preventScroll: true }), [])
+  const isSelected = (value: string): boolean => (isAuto ? value === autoValue : selected.includes(value))
+  const toggle = (value: string): void => {
+    if (!variable.isMulti) return select([value])
+    if (value === allValue) return select(isSelected(value) ? valuesOf(held).slice(0, 1) : [allValue])
+    const others = selected.filter((one) => one !== value && one !== allValue)
+    select(isSelected(value) ? others : [...others, value])
+  }
+  const matching = options.filter(({ text }) => text.toLowerCase().includes(typed.toLowerCase()))
+  const typedBefore = isAuto
+    ? []
+    : selected.filter((value) => value !== allValue && value !== '' && !options.some((one) => one.value === value))
+  const entries = [
+    ...(variable.auto !== null && typed === '' ? [{ text: 'auto', value: autoValue }] : []),
+    ...(variable.hasAll && typed === '' ? [{ text: 'All', value: allValue }] : []),
+    ...typedBefore.map((value) => ({ text: value, value })),
+    ...matching.slice(0, shownMax),
+  ]
+  const onKeyDown = (event: KeyboardEvent): void => {
+    // These keys move the caret here, and the focus in the list
+    if (event.key === 'Home' || event.key === 'End') event.stopPropagation()
+    if (event.key !== 'Enter' || typed.trim() === '') return
+    // The key would also press the button that gets the focus
+    event.preventDefault()
+    toggle((matching.length === 1 ? matching[0] : matching.find(({ text }) => text === typed.trim()))?.value ?? typed.trim())
+    setTyped('')
+  }
+  return (
+    <MenuItems>
+      {(variable.isMulti || options.length > listedMax) && (
+        <input
+          ref={search}
+          class={styles.search}
+          type="search"
+          placeholder="Search or type a value"
+          aria-label={`Find or type a value of ${label}`}
+          value={typed}
+          onInput={(event) => setTyped(event.currentTarget.value)}
+          onKeyDown={onKeyDown}
+        />
+      )}
+      <div class={styles.values}>
+        {entries.map(({ text, value }) =>
+          variable.isMulti ? (
+            <label key={value}>
+              <input type="checkbox" checked={isSelected(value)} onChange={() => toggle(value)} /> {text.slice(0, 200)}
+            </label>
+          ) : (
+            <MenuItem key={value} isChosen={isSelected(value)} onClick={() => toggle(value)}>
+              {text.slice(0, 200)}
+            </MenuItem>
+          ),
+        )}
+        {matching.length === 0 && <p>{typed === '' ? 'No values found' : 'No match. Press Enter to use this text.'}</p>}
+        {matching.length > shownMax && <p>{matching.length - shownMax} more: type to find them</p>}
+      </div>
+      {variable.isMulti && (
+        <div class={styles.footer}>
+          {isSelected(allValue) ? 'All' : selected.length} selected
+          <Button isSmall onClick={close}>
+            Done
+          </Button>
+        </div>
+      )}
+    </MenuItems>
+  )
+}
