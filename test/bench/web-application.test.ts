@@ -200,7 +200,7 @@ describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${ski
   }
 
   it('shows the first of 30 panels within a second, and scrolls over 100 without a pause above 100 ms', { timeout: 300_000 }, async () => {
-    const drawn = '.tile:has(canvas, .gauge, .bar-of, td, .stat)'
+    const drawn = '[data-panel]:has(canvas, [data-value], td)'
     const opened: number[] = []
     for (let i = 0; i < (isBench ? 7 : 1); i++) {
       const page = await browser.newPage({ viewport: { width: 1280, height: 900 } })
@@ -219,7 +219,7 @@ describe.skipIf(skipped !== '')(`web application${skipped === '' ? '' : ` (${ski
         await page.mouse.wheel(0, 300)
         await page.waitForTimeout(50)
       }
-      await page.locator('.tile').last().locator(':is(canvas, .gauge, .bar-of, td, .stat)').first().waitFor()
+      await page.locator('[data-panel]').last().locator(':is(canvas, [data-value], td)').first().waitFor()
     })
     await page.close()
     const figures = { 'first panels of 30': Math.round(Math.min(...opened)), 'longest pause over 100': pauseMs }

@@ -69,7 +69,7 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     await open()
     expect(await tile('Orders of pod-0').getByRole('link').getAttribute('href')).toBe('dashboard?uid=shop&var-service=orders')
     // The dark end of the scheme Oranges
-    await eventually(() => tile('Sizes').locator('.heat-legend i').getAttribute('style')).toContain('rgb(127, 39, 4)')
+    await eventually(() => tile('Sizes').locator('p i').getAttribute('style')).toContain('rgb(127, 39, 4)')
     // The panel's unit is not for its times
     expect(await tile('Services').locator('td').first().textContent()).toMatch(/^\d{4}-/)
     await tile('Services').getByLabel('Filter service').fill('car')
@@ -90,11 +90,39 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
 
   it('copies a link with absolute times, and downloads CSV', async () => {
     await open()
+    await page.getByRole('button', { name: 'More actions' }).click()
     await page.getByRole('button', { name: 'Copy link' }).click()
+    await page.getByText('Copied').waitFor()
     expect(await page.evaluate('navigator.clipboard.readText()')).toMatch(/uid=details&from=\d{13}&to=\d{13}&var-pod=pod-0$/)
     await page.getByRole('button', { name: 'Menu of Load' }).click()
     const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Download CSV' }).click()])
     expect(readFileSync(await file.path(), 'utf8')).toMatch(/^"Time","cart","checkout","search"\r\n"\d{4}-.*Z","[-\d.]+",/)
+  })
+
+  it('has one line of controls on a phone, and small panels side by side', async () => {
+    await page.setViewportSize({ width: 320, height: 700 })
+    await open('d/promhive-self')
+    const topsOf = async (all) => new Set(await Promise.all(all.map(async (one) => (await one.boundingBox()).y))).size
+    const controls = [/^Variables/, /^Time range/, /^Refresh/, /^Auto refresh/].map((name) => page.getByRole('button', { name }))
+    expect([await topsOf(controls), await topsOf([tile('Series'), tile('Samples per second')])]).toEqual([1, 1])
+    await controls[0].click()
+    await page.getByRole('button', { name: 'Server: All' }).waitFor()
+  })
+
+  it('sets the refresh and kiosk mode from menus, and does not return to a range that the user has left', async () => {
+    await open()
+    await page.getByRole('button', { name: 'Zoom out' }).click()
+    await page.waitForURL(/from=now-6h/)
+    await page.goBack()
+    await page.getByRole('button', { name: 'Time range: Last 3 hours' }).waitFor()
+    await page.getByRole('button', { name: 'Auto refresh: off' }).click()
+    await page.getByRole('button', { name: 'Every 1m' }).click()
+    await page.getByRole('button', { name: 'More actions' }).click()
+    await page.getByRole('button', { name: 'Kiosk mode' }).click()
+    await page.locator('body > header').waitFor({ state: 'hidden' })
+    await page.getByRole('button', { name: 'Exit kiosk mode' }).click()
+    await page.getByRole('button', { name: 'Auto refresh: 1m' }).waitFor()
+    expect(new URL(page.url()).search).toBe('?uid=details&refresh=1m')
   })
 
   it('drafts an alert from a panel', async () => {
@@ -108,18 +136,18 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
   it.each([320, 1280, 2560])('cuts off nothing at %i px', async (width) => {
     await page.setViewportSize({ width, height: width === 320 ? 1800 : 1000 })
     await open()
-    await tile('Narrow').locator('.legend').waitFor()
+    await tile('Narrow').getByRole('group', { name: 'Legend' }).waitFor()
     await screenshot(page, `details-${width}`)
     const measured = await page.evaluate(`(() => {
       const all = (selector) => [...document.querySelectorAll(selector)]
       const box = (selector) => all(selector)[0].getBoundingClientRect()
       return {
         page: document.documentElement.scrollWidth,
-        unused: innerWidth - box('.tiles').width > 40,
-        crossed: box('.stat svg').top < box('.stat b').bottom - 1,
-        broken: all('.table-of td').some((cell) => cell.clientHeight > 35),
-        figures: all('.legend .entry:first-child').slice(0, 2).map((head) => head.querySelectorAll('b').length),
-        scrolled: all('.legend').some((legend) => legend.scrollWidth > legend.clientWidth),
+        unused: innerWidth - box('[data-grid]').right > 30 || box('[data-grid]').left > 260,
+        crossed: box('[data-panel=stat] [data-value] > svg').top < box('[data-panel=stat] b').bottom - 1,
+        broken: all('[data-panel=table] td').some((cell) => cell.clientHeight > 35),
+        figures: all('[aria-label=Legend] > :first-child').slice(0, 2).map((head) => head.querySelectorAll('b').length),
+        scrolled: all('[aria-label=Legend]').some((legend) => legend.scrollWidth > legend.clientWidth),
       }
     })()`)
     expect(measured).toEqual({ page: width, unused: false, crossed: false, broken: false, figures: [5, 5], scrolled: false })
@@ -128,14 +156,18 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
 
   it('obeys kiosk, theme and timezone, and shows a single panel at /d-solo', async () => {
     await open('d/details?kiosk&theme=dark')
-    expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(20, 23, 26)')
-    expect([await page.locator('body > header').isVisible(), await page.locator('.times').count()]).toEqual([false, 0])
+    expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(18, 17, 16)')
+    expect([await page.locator('body > header').isVisible(), await page.getByRole('group', { name: 'Time' }).count()]).toEqual([false, 0])
     await page.keyboard.press('Escape')
     await page.locator('body > header').waitFor()
     await open('d/details?timezone=Asia/Tokyo&from=1700000000000&to=1700003600000')
+    await page.getByRole('button', { name: 'Time range' }).click()
     expect(await page.getByLabel('From').inputValue()).toBe('2023-11-15 07:13:20')
     await open('d-solo/details/title?orgId=1&panelId=8')
-    expect([await page.locator('.tile').count(), await tile('Load').boundingBox()]).toEqual([1, { x: 0, y: 0, width: 1280, height: 900 }])
+    expect([await page.locator('[data-panel]').count(), await tile('Load').boundingBox()]).toEqual([
+      1,
+      { x: 0, y: 0, width: 1280, height: 900 },
+    ])
   })
 
   it('marks a warning with an orange strip, which can be switched off', async () => {
@@ -162,7 +194,7 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     await screenshot(page, 'promhive')
     expect(await page.getByText('No numbers').count()).toBe(0)
     await open('d/job:shop')
-    expect(await page.locator('.tile h3').first().textContent()).toBe('stock')
+    expect(await page.locator('[data-panel] h3').first().textContent()).toBe('stock')
   })
 
   it("finds new options of variables, and the name of an alert's host", async () => {
@@ -180,8 +212,10 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     await until('two hosts', async () => (await server.value('count(host_info)')) === 2, 60_000)
     await wall.clock.setFixedTime(Date.now() + 70_000)
     await wall.getByRole('button', { name: 'Refresh', exact: true }).click()
-    await eventually(() => wall.getByRole('combobox', { name: 'name' }).locator('option').allTextContents()).toEqual(['a', 'b'])
-    expect(await wall.getByRole('combobox', { name: 'name' }).inputValue()).toBe('b')
+    await wall.getByRole('button', { name: 'name: b' }).click()
+    const options = wall.getByRole('group', { name: 'name', exact: true })
+    await eventually(() => options.getByRole('button').allTextContents()).toEqual(['a', 'b'])
+    expect(await options.locator('[aria-current]').textContent()).toBe('b')
     await wall.unrouteAll({ behavior: 'ignoreErrors' })
     await wall.close()
     await open('dashboard?uid=hosts&label-address=2')
@@ -195,7 +229,7 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     await tile('Fullest disk').getByText('75%').waitFor()
     await tile('Disk full in').getByText('never').waitFor()
     exposed = ''
-    for (const title of ['Fullest disk', 'Disk full in']) await tile(title).getByText('No data.').waitFor()
+    for (const title of ['Fullest disk', 'Disk full in']) await tile(title).getByText('No data', { exact: true }).waitFor()
     await screenshot(page, 'machine-down')
   })
 
@@ -212,7 +246,7 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     await open()
     const panels = detailedDashboard.panels.map((one, i) => (i === 0 ? { ...one, type: 'gauge', title: 'Changed' } : one))
     home.write('boards/details.json', JSON.stringify({ ...detailedDashboard, panels }))
-    await tile('Changed').locator('.gauge').waitFor()
+    await tile('Changed').locator('[data-value] path').first().waitFor()
   })
 
   it.each(['hangs', 'is down'])('shows on a scrolled page that the server %s', async (fault) => {
@@ -222,12 +256,16 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     if (fault === 'hangs') server.process.signal('SIGSTOP')
     else await server.stop('SIGKILL')
     const banner = page.getByRole('alert').filter({ hasText: 'cannot be reached' })
-    await page.locator('.dashboard-top .outage').waitFor({ timeout: 40_000 })
+    await page.locator('main [data-outage]').waitFor({ timeout: 40_000 })
     await tile('Stock').getByText('data of').waitFor()
     await screenshot(page, 'outage')
-    expect([await banner.count(), await isInView(banner), await isInView(page.getByLabel('Time shown'))]).toEqual([1, true, true])
+    expect([await banner.count(), await isInView(banner), await isInView(page.getByRole('button', { name: 'Time range' }))]).toEqual([
+      1,
+      true,
+      true,
+    ])
     if (fault === 'hangs') server.process.signal('SIGCONT')
     else await start()
-    await page.locator('.tile.stale, .outage').first().waitFor({ state: 'detached' })
+    await page.locator('[data-panel][data-stale], [data-outage]').first().waitFor({ state: 'detached' })
   })
 })

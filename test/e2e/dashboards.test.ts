@@ -4,7 +4,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Browser, Page, Request } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { startBrowser } from '../support/browser.ts'
+import { panelsSettled, startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { missingPrograms, until } from '../support/processes.ts'
@@ -57,11 +57,7 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
   afterEach(() => expect(complaints.splice(0)).toEqual([]))
 
   const tile = (title: string) => page.getByRole('region', { name: title, exact: true })
-  /** All panels that are in view have what they asked for. */
-  const settled = async (): Promise<void> => {
-    await page.locator('.tile').first().waitFor()
-    await page.locator('.tile[aria-busy="true"], .tile .late:not(:empty)').first().waitFor({ state: 'detached' })
-  }
+  const settled = (): Promise<void> => panelsSettled(page)
   const picture = async (name: string): Promise<void> => {
     if (process.env['UPDATE'] === '1') await page.screenshot({ path: join(root, 'docs/images', name) })
   }
@@ -74,13 +70,13 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
     await page.getByRole('link', { name: 'Shop', exact: true }).click()
     await settled()
     for (const [title, inside] of Object.entries({
-      'Orders per minute': '.stat b',
-      Stock: '.gauge path',
-      Queue: '.bar-of',
-      Payments: '.pie path',
+      'Orders per minute': '[data-value] b',
+      Stock: '[data-value] path',
+      Queue: '[data-value]',
+      Payments: 'path:has(title)',
       'Requests by service': 'canvas',
       Services: 'tbody tr',
-      Health: '.spans i',
+      Health: '[data-value] i',
       Sizes: 'canvas',
     }))
       // prettier-ignore
@@ -98,7 +94,8 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
     const graph = tile('Duration').locator('.u-over')
     const { x, y, width } = (await graph.boundingBox())!
     await page.mouse.move(x + width / 4, y + 30)
-    await tile('Duration')
+    await page
+      .getByRole('tooltip')
       .getByText(/^\d{4}-\d\d-\d\d/)
       .waitFor()
     await page.mouse.down()
@@ -112,9 +109,9 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
     await page.getByRole('button', { name: 'Done' }).click()
     await page.waitForURL(/var-instance=127/)
     await page.getByRole('button', { name: 'Menu of Duration' }).click()
-    await page.getByRole('button', { name: 'Show alone' }).click()
+    await page.getByRole('button', { name: 'Maximize' }).click()
     await page.waitForURL(/viewPanel=/)
-    expect(await page.locator('.tile').count()).toBe(1)
+    expect(await page.locator('[data-panel]').count()).toBe(1)
     await page.getByRole('button', { name: 'Menu of Duration' }).click()
     await page.getByRole('link', { name: 'Open as a query' }).click()
     await page.getByText('3 series').waitFor()
@@ -143,16 +140,16 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
   it('shows what files say as text, and stops patterns that would never end', { timeout: 120_000 }, async () => {
     await page.goto(`${server.url}/dashboard?uid=hostile`)
     await settled()
-    for (const name of ['Slow', 'Columns', 'Histogram', 'Links']) await tile(name).locator('canvas, .bar-of, td').first().waitFor({ timeout: 60_000 }) // prettier-ignore
+    for (const name of ['Slow', 'Columns', 'Histogram', 'Links']) await tile(name).locator('canvas, [data-value], td').first().waitFor({ timeout: 60_000 }) // prettier-ignore
     await tile('Logs').getByText('not shown: log lines from Loki').waitFor()
     await tile('Mistake').getByText('parse error').waitFor()
     await page.getByText('onerror').first().waitFor()
-    await page.getByText('not shown: what stands in <script>, what stands in <iframe>, pictures').waitFor()
+    await page.getByText('not shown: the content of <script>, the content of <iframe>, images').waitFor()
     await page.getByText('set online=3, <b> and on').waitFor()
     expect(await page.locator('main img, main iframe, main script, a[href^="javascript"]').count()).toBe(0)
     expect(await page.locator('main a[href="https://example.org/"]').getAttribute('rel')).toBe('noopener noreferrer')
     expect(await page.getByRole('link', { name: 'on', exact: true }).getAttribute('href')).toMatch(/^dashboard\?uid=shop&from=/)
-    expect(await page.locator('.text-of h4').allTextContents()).toEqual(['Heading', 'Title'])
+    expect(await page.locator('[data-panel=text] h4').allTextContents()).toEqual(['Heading', 'Title'])
     expect(await page.title()).toContain('onerror')
     complaints.splice(0) // the browser itself tells of the answer 400
   })

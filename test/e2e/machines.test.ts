@@ -136,7 +136,7 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
       ['team=large', '● up', ''],
     ])
     await page.locator('.machines th a').first().click()
-    await page.getByRole('region', { name: 'Memory', exact: true }).locator('.nothing').waitFor()
+    await page.getByRole('region', { name: 'Memory', exact: true }).getByText('No data', { exact: true }).waitFor()
     await page.goBack()
     await page.locator('.machines th a').last().click()
     await page.getByRole('region', { name: 'Memory', exact: true }).getByText('40').waitFor()
@@ -157,8 +157,11 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
       await page.locator('.machines').getByRole('link', { name: address }).click()
       await panelsSettled(page)
       const tile = page.getByRole('region', { name: 'CPU', exact: true })
-      await tile.locator('.gauge, .nothing').waitFor()
-      expect(await tile.locator('.gauge').count()).toBe(count)
+      await tile
+        .locator('[data-value]')
+        .or(tile.getByText('No data', { exact: true }))
+        .waitFor()
+      expect(await tile.locator('[data-value]').count()).toBe(count)
       await page.goBack()
     }
     await page.close()

@@ -47,7 +47,7 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
       /Warning: variables may lack values: partial response[^]*incomplete/,
     )
     await eventually(text).toContain('Warning: graphs may lack alerts and restarts: partial response')
-    await expectPage(`${server.url}/dashboard?uid=deployments&from=now-7d`, /Marks Deployments: partial response/)
+    await expectPage(`${server.url}/dashboard?uid=deployments&from=now-7d`, /Annotation Deployments: partial response/)
 
     await page.keyboard.press('?')
     await page.getByLabel('Show warnings about results').uncheck()

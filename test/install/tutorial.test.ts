@@ -175,7 +175,7 @@ describe.skipIf(work === undefined)('the manual (skipped unless run by npm run t
       await page.goto(`${url}/dashboard?uid=promhive-sites&from=now-3m`)
       await panelsSettled(page)
       await screenshot(page, `tutorial-sites-${width}`)
-      expect(await page.locator('.tile', { hasText: 'Sites down' }).innerText()).toMatch(/\b1\b/)
+      expect(await page.locator('[data-panel]', { hasText: 'Sites down' }).innerText()).toMatch(/\b1\b/)
     }
     for (const [host, name] of [
       ['web2', 'TargetDown'],

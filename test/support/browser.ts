@@ -51,6 +51,6 @@ export async function screenshot(page, name, options = {}) {
 
 /** Waits until all panels in view have their data. */
 export async function panelsSettled(page) {
-  await page.locator('.tile').first().waitFor()
-  await page.locator('.tile[aria-busy="true"], .tile .late:not(:empty)').first().waitFor({ state: 'detached' })
+  await page.locator('[data-panel]').first().waitFor()
+  await page.locator('[data-panel][aria-busy="true"], [data-panel] .late:not(:empty)').first().waitFor({ state: 'detached' })
 }

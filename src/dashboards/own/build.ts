@@ -18,6 +18,8 @@ type Panel = Readonly<{
   hasSparkline?: boolean
   /** Pattern for the legends of series that are drawn below zero. */
   negative?: string
+  /** Colours of series by their legend. */
+  colors?: Readonly<Record<string, string>>
   min?: number
   max?: number
   /** Thresholds for a warning and for a bad value. */
@@ -127,6 +129,11 @@ const variableOf = ({ name, label, query, isMulti = false }: Variable): Json => 
   ...(isMulti && { allValue: '.*', current: { text: 'All', value: ['$__all'] } }),
 })
 
+const override = (matcher: string, options: string, property: string, value: unknown): Json => ({
+  matcher: { id: matcher, options },
+  properties: [{ id: property, value }],
+})
+
 function panelOf(panel: Panel): Json {
   const {
     title,
@@ -182,10 +189,10 @@ function panelOf(panel: Panel): Json {
         color: { mode: isGraph ? 'palette-classic' : 'thresholds' },
         ...(isGraph && { custom }),
       },
-      overrides:
-        negative === undefined
-          ? []
-          : [{ matcher: { id: 'byRegexp', options: negative }, properties: [{ id: 'custom.transform', value: 'negative-Y' }] }],
+      overrides: [
+        ...(negative === undefined ? [] : [override('byRegexp', negative, 'custom.transform', 'negative-Y')]),
+        ...Object.entries(panel.colors ?? {}).map(([name, fixedColor]) => override('byName', name, 'color', { mode: 'fixed', fixedColor })),
+      ],
     },
     options: isGraph
       ? { legend: { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] }, tooltip: { mode: 'multi', sort: 'desc' } }

@@ -15,6 +15,14 @@ const failureWords = '(?i).*(error|fail).*'
 const knownStatus = /^([1-5](\d\d|xx)|OK)$/
 const knownWord = /^(ok|success(ful)?|succeeded)$|error|fail/i
 
+/** The palette would choose by position, and could draw failures in green. */
+const statusColors = {
+  OK: 'green', '2xx': 'green', 200: 'green', 201: 'dark-green', 204: 'light-green',
+  '3xx': 'blue', 301: 'dark-blue', 302: 'blue', 304: 'light-blue',
+  '4xx': 'orange', 400: 'dark-orange', 401: 'yellow', 403: 'dark-yellow', 404: 'orange', 429: 'purple',
+  '5xx': 'red', 500: 'red', 502: 'dark-red', 503: 'light-red', 504: 'dark-purple',
+} // prettier-ignore
+
 /** The requests that a program serves come before those that it sends. */
 const rankOf = ({ name }: Metric): number => (/client|upstream|outgoing/.test(name) ? 2 : /http|grpc|server/.test(name) ? 0 : 1)
 const candidatesMax = 5
@@ -62,14 +70,14 @@ function ratePanel(job: string, count: LabelledMetric): Row['panels'][number] {
   const label = statusOf(count)?.label
   const expr = aggregated('sum', label === undefined ? [] : [label], countRate(job, count))
   const description = `Requests per second of all chosen instances, from ${count.name}.`
-  return { ...graph('Rate', 'reqps', { [label === undefined ? 'requests' : `{{${label}}}`]: expr }), description }
+  return { ...graph('Rate', 'reqps', { [label === undefined ? 'requests' : `{{${label}}}`]: expr }), description, colors: statusColors }
 }
 
 function errorPanels(job: string, count: LabelledMetric, errors: Metric | undefined): Row['panels'] {
   const panelOf = (failed: string, description: string): Row['panels'] => {
     // The series of failures usually appear with the first one
     const share = `(sum(${failed}) or vector(0)) / sum(${countRate(job, count)})`
-    return [{ ...graph('Errors', 'percentunit', { 'failed requests': share }), description }]
+    return [{ ...graph('Errors', 'percentunit', { 'failed requests': share }), description, colors: { 'failed requests': 'red' } }]
   }
   const status = statusOf(count)
   if (status !== null) return panelOf(countRate(job, count, status.failed), `The share of ${count.name} with ${status.failed}.`)

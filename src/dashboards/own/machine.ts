@@ -14,6 +14,7 @@ const memory = `1 - node_memory_MemAvailable_bytes{${of}} / node_memory_MemTotal
 
 const cpus = `scalar(count(count by (cpu) (node_cpu_seconds_total{${of}})))`
 const rate = (metric: string, matchers = of): string => `rate(${metric}{${matchers}}[$__rate_interval])`
+const cpuShare = (modes: string): string => `sum by (mode) (${rate('node_cpu_seconds_total', `${of}, ${modes}`)}) / ${cpus}`
 const tall = { height: 5 }
 
 export const machine = dashboard({
@@ -31,7 +32,7 @@ export const machine = dashboard({
         gauge('CPU', { busy }, [0.8, 0.95], tall),
         gauge('Memory', { used: memory }, [0.8, 0.92], tall),
         gauge('Fullest disk', { full: `max(${used})` }, [0.8, 0.9], tall),
-        stat('Load per CPU', { load: `node_load5{${of}} / ${cpus}` }, { ...tall, worse: [1, 3] }),
+        stat('Load per CPU', { load: `node_load5{${of}} / ${cpus}` }, { ...tall, worse: [1, 3], hasSparkline: true }),
         stat('Uptime', { uptime: `time() - node_boot_time_seconds{${of}}` }, { ...tall, unit: 's' }),
         {
           ...stat('Disk full in', {
@@ -49,7 +50,9 @@ export const machine = dashboard({
       title: 'CPU and memory',
       panels: [
         stack('CPU by mode', 'percentunit', {
-          '{{mode}}': `sum by (mode) (${rate('node_cpu_seconds_total', `${of}, mode!="idle"`)}) / ${cpus}`,
+          user: cpuShare('mode="user"'),
+          system: cpuShare('mode="system"'),
+          '{{mode}}': cpuShare('mode!~"idle|user|system"'),
         }),
         stack('Memory usage', 'bytes', {
           used: `node_memory_MemTotal_bytes{${of}} - node_memory_MemFree_bytes{${of}} - node_memory_Buffers_bytes{${of}} - node_memory_Cached_bytes{${of}}`,

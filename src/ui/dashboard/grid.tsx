@@ -79,7 +79,9 @@ export function Panels(props: PanelsProps) {
   return (
     <div ref={place} data-rows>
       {gaps.length > 0 && <Notice>Warning: graphs may lack alerts and restarts: {gaps[0]}</Notice>}
-      {annotations.map(({ annotation: { name }, problem }) => problem !== '' && <Problem key={name} text={`Marks ${name}: ${problem}`} />)}
+      {annotations.map(
+        ({ annotation: { name }, problem }) => problem !== '' && <Problem key={name} text={`Annotation ${name}: ${problem}`} />,
+      )}
       {widthPx > 0 &&
         (alone !== undefined ? (
           <Panel key={`alone ${alone.key}`} placed={alone} {...shared} isAlone />

@@ -27,10 +27,10 @@ export function sanitize(html: string, linkOf: (url: string) => Followed | null)
   )
   if (nodes === null) return { nodes: new DocumentFragment(), missing: ['the text'] }
   const removed = purify.removed.map((entry) => ('element' in entry ? entry.element.nodeName.toLowerCase() : ''))
-  const missing = new Set(removed.filter((name) => dropped.includes(name)).map((name) => `what stands in <${name}>`))
+  const missing = new Set(removed.filter((name) => dropped.includes(name)).map((name) => `the content of <${name}>`))
   for (const element of [...nodes.querySelectorAll('*')].slice(elementsMax)) element.remove()
   for (const image of nodes.querySelectorAll('img')) {
-    if (image.alt === '') missing.add('pictures')
+    if (image.alt === '') missing.add('images')
     image.replaceWith(image.alt)
   }
   for (const anchor of nodes.querySelectorAll('a')) {

@@ -32,9 +32,11 @@ export function carriedRange(): TimeRange | null {
   }
 }
 
-export function carryRange({ from, to }: TimeRange): void {
+/** With null, pages have their own defaults again. */
+export function carryRange(range: TimeRange | null): void {
   try {
-    sessionStorage.setItem(storageKey, `${from}\n${to}`)
+    if (range === null) sessionStorage.removeItem(storageKey)
+    else sessionStorage.setItem(storageKey, `${range.from}\n${range.to}`)
   } catch {
     // The range then applies to this page alone
   }
@@ -56,7 +58,10 @@ export function useTimeRange(otherwise: TimeRange, takesCarried = true): [TimeRa
   const { parameters } = useAddress()
   const isInAddress = parameters.has('from') || parameters.has('to')
   // Only on arrival, because the browser's back button must be able to return to an address without a range
-  const carried = !isInAddress && takesCarried && history.state?.hasDefaultRange !== true ? carriedRange() : null
+  const hasReturned = !isInAddress && history.state?.hasDefaultRange === true
+  const carried = !isInAddress && takesCarried && !hasReturned ? carriedRange() : null
+  // The range that the user has left would otherwise come back with the next change of the address
+  useEffect(() => void (hasReturned && carryRange(null)), [hasReturned])
   useEffect(() => {
     if (carried !== null) writeRange(carried, true)
   }, [carried === null])

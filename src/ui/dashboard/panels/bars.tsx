@@ -1,6 +1,6 @@
 // Draws bars with their names: for the newest values, for the rows of a table, or for a histogram of values.
 import { largest } from '../../graphs/extremes.ts'
-import { ratios, visible } from '../colors.ts'
+import { palettes, ratios, visible } from '../colors.ts'
 import { rangeOf, shownValue, singlesOf, type Item } from '../fields.ts'
 import { choiceOf, Linked, type Linking } from './data-links.tsx'
 import styles from './panel-bars.module.css'
@@ -78,7 +78,8 @@ export function ColumnsPanel({ panel, answer, linking }: PanelProps) {
 
 const spans = 20
 
-export function HistogramPanel({ answer, linking }: PanelProps) {
+export function HistogramPanel({ answer }: PanelProps) {
+  const colors = usePageColors()
   const items = answer.items.filter(({ field }) => field.kind === 'number')
   const values = items.flatMap(({ field }) =>
     field.values.filter((value): value is number => typeof value === 'number' && Number.isFinite(value)),
@@ -90,11 +91,25 @@ export function HistogramPanel({ answer, linking }: PanelProps) {
   const counts = new Array<number>(max === min ? 1 : spans).fill(0)
   for (const value of values) counts[Math.min(counts.length - 1, Math.floor((value - min) / width))]!++
   const { unit, decimals } = first.display
-  const item = { ...first, display: { colorMode: 'palette-classic' }, index: 0 }
-  const bars = counts.map((count, i) => ({
-    name: `${withUnit(min + i * width, unit, decimals)} – ${withUnit(min + (i + 1) * width, unit, decimals)}`,
-    value: count,
-    item,
-  }))
-  return <Bars linking={linking} bars={bars} count={bars.length} />
+  const edge = (i: number): string => withUnit(Math.min(max, min + i * width), unit, decimals)
+  const most = largest(counts)
+  return (
+    <div class={styles.histogram}>
+      <div>
+        {counts.map((count, i) => {
+          const label = `${edge(i)} – ${edge(i + 1)}: ${count} values`
+          return (
+            <span key={i} role="img" aria-label={label} title={label} data-value>
+              <i style={{ height: `${(count / most) * 100}%`, background: palettes[colors.theme][0] }} />
+            </span>
+          )
+        })}
+      </div>
+      <p>
+        {[...new Set([0, 0.5, 1].map((share) => edge(share * counts.length)))].map((text) => (
+          <span key={text}>{text}</span>
+        ))}
+      </p>
+    </div>
+  )
 }

@@ -4,7 +4,6 @@ import { useEffect, useState } from 'preact/hooks'
 import type { PanelKind } from '../../../../protocols/http/dashboards.ts'
 import type { PanelAnswer } from './data.ts'
 import type { Shown } from '../queries.ts'
-import { hasRows } from '../transformations/tables.ts'
 import { Message } from './message.tsx'
 import type { PanelProps } from './props.ts'
 import { useLoad } from '../../server/load.ts'
@@ -65,7 +64,7 @@ export const hasNoNumbers = ({ items }: PanelAnswer): boolean => {
   )
 }
 
-export const isEmpty = ({ frames }: PanelAnswer): boolean => !hasRows(frames)
+export const isEmpty = ({ frames }: PanelAnswer): boolean => !frames.some(({ fields }) => fields.some(({ values }) => values.length > 0))
 
 /** Explains why the first expression has no result, like the page /query. */
 export function WhyEmpty({ answer, shown }: { answer: PanelAnswer; shown: Shown }) {

@@ -8,7 +8,6 @@ import { itemsOf, type Item } from '../fields.ts'
 import { settlePatterns } from '../patterns/patterns.ts'
 import { requestsOf, type PanelRequest, type Shown } from '../queries.ts'
 import { responseOf, type QueryResponse } from '../requests.ts'
-import { transformed } from '../transformations/tables.ts'
 import { timesFor } from '../variables/state.ts'
 import type { Scope } from '../variables/variables.ts'
 
@@ -62,8 +61,10 @@ async function prepared(
   const raw = answers.flatMap(({ request, data }) => framesOf(request, data, hasSeveral))
   const isCut = answers.some(({ warnings }) => warnings.some((text) => text.includes('truncated')))
   const gaps = [...new Set(answers.flatMap(({ warnings }) => gapsIn(warnings)))]
+  // Few panels have transformations, so their code is no part of the first load
+  const tables = panel.transformations.length > 0 ? await import('../transformations/tables.ts') : null
   for (;;) {
-    const frames = transformed(raw, panel.transformations)
+    const frames = tables?.transformed(raw, panel.transformations) ?? raw
     const items = itemsOf(panel, frames)
     // A pattern that runs in the worker may not have its result yet
     if (!(await settlePatterns())) return { requests, frames, items, gaps, isCut }

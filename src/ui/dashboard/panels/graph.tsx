@@ -206,7 +206,7 @@ const filled = (color: string, opacity = 0): string => `${color}${Math.round(Mat
 /** More gradients than this are slow to draw, and cannot be distinguished. */
 const fadedMax = 10
 
-/** A fill that is strongest far from zero, so that overlapping areas stay clear. On average it has the opacity of the file. */
+/** A fill that is strongest far from zero, so that overlapping areas stay clear. `opacity` is its average. */
 const faded = (color: string, opacity: number, scale: string) => (plot: uPlot) => {
   const { top, height } = plot.bbox
   const zero = (plot.valToPos(0, scale, true) - top) / height
@@ -229,14 +229,16 @@ function seriesOf({ item: { display }, color, scale }: Line, points: number, lin
     spansGaps = false,
   } = display
   const isPoints = drawStyle === 'points'
-  const isFaded = drawStyle === 'line' && (display.stacking ?? 'none') === 'none' && fillOpacity <= 25 && lines <= fadedMax
+  const isFaint = drawStyle === 'line' && (display.stacking ?? 'none') === 'none' && fillOpacity <= 25
+  // Overlapping fills would add up to a grey area
+  const opacity = isFaint ? fillOpacity / Math.sqrt(lines) : fillOpacity
   return {
     scale,
     stroke: color,
     width: isPoints ? 0 : lineWidth * (lineWidth === 1 && lines <= 30 ? 1.5 : 1),
     spanGaps: spansGaps,
     ...(isDashed && { dash: [6, 4] }),
-    ...(fillOpacity > 0 && !isPoints && { fill: isFaded ? faded(color, fillOpacity, scale) : filled(color, fillOpacity) }),
+    ...(fillOpacity > 0 && !isPoints && { fill: isFaint && lines <= fadedMax ? faded(color, opacity, scale) : filled(color, opacity) }),
     ...(drawStyle === 'bars' && { paths: uPlot.paths.bars!({ size: [spreadOf(points), 60] }) }),
     ...(isStepped && drawStyle === 'line' && { paths: uPlot.paths.stepped!({ align: 1 }) }),
     ...(isPoints && { paths: () => null }),

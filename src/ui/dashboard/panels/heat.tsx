@@ -7,6 +7,7 @@ import { timeText } from '../../text.ts'
 import { pointerOf, sharedCursor, timeAxis, valueAxis } from './axes.ts'
 import { useHeatScale } from './heat-colors.ts'
 import { heatOf } from './heat-rows.ts'
+import { Message } from './message.tsx'
 import styles from './panel-plot.module.css'
 import { Tooltip, type Pointer } from './tooltip.tsx'
 import type { PanelProps } from './props.ts'
@@ -71,6 +72,7 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
     )
     return fitted(plot, box, () => Math.max(60, box.clientHeight))
   }, [times, rows, shown.startMs, shown.endMs, colors, scale])
+  if (rows.length === 0) return <Message title="No numbers" />
   const stops = Array.from({ length: 17 }, (_, i) => scale(i / 16))
   const row = pointed === null ? undefined : rows[pointed.row]
   const count = pointed === null ? undefined : row?.counts[pointed.at]

@@ -83,6 +83,7 @@ export function Panel(props: Props) {
       class={styles.panel}
       data-panel={panel.kind}
       data-small={(['stat', 'gauge'].includes(panel.kind) && width <= smallColumnsMax) || undefined}
+      data-narrow={(width <= 2 && !isAlone && pageWidthPx >= narrowPx) || undefined}
       data-away={!isInView || undefined}
       data-transparent={panel.isTransparent || undefined}
       data-alone={isAlone || undefined}

@@ -269,6 +269,3 @@ export function transformed(frames: readonly Frame[], all: readonly Transformati
   }
   return result
 }
-
-export const hasRows = (frames: readonly Frame[]): boolean =>
-  frames.some(({ fields }) => list(fields).length > 0 && fields.some(({ values }) => values.length > 0))

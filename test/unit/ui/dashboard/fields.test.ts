@@ -1,6 +1,6 @@
 // What a value looks like: overrides, thresholds, mappings, colours that can be read.
 import { expect, it } from 'vitest'
-import { contrast, grounds, readColor, visible } from '../../../../src/ui/dashboard/colors.ts'
+import { contrast, grounds, palettes, readColor, visible } from '../../../../src/ui/dashboard/colors.ts'
 import { itemsOf, rangeOf, shownValue, singlesOf } from '../../../../src/ui/dashboard/fields.ts'
 import { joined, legendOf } from '../../../../src/ui/dashboard/frames.ts'
 import { heatOf } from '../../../../src/ui/dashboard/panels/heat-rows.ts'
@@ -45,6 +45,10 @@ it.each([
   ['nothing', null, { noValue: '–' }, { text: '–' }],
 ])('%s', (_, value, display, expected) => {
   expect(shownValue(value, display, { min: 0, max: 30 }, 0, 'light', 1)).toMatchObject(expected)
+})
+
+it.each(['light', 'dark'])('the colours of series need no correction in the %s theme', (theme) => {
+  expect(palettes[theme].map((color) => visible(color, theme, 3))).toEqual(palettes[theme])
 })
 
 it('every colour can be read in both themes', () => {
