@@ -49,11 +49,11 @@ export const machine = dashboard({
     {
       title: 'CPU and memory',
       panels: [
-        stack('CPU by mode', 'percentunit', {
-          user: cpuShare('mode="user"'),
-          system: cpuShare('mode="system"'),
-          '{{mode}}': cpuShare('mode!~"idle|user|system"'),
-        }),
+        {
+          // The largest part comes last, because the lines of parts that are almost zero would cover its line
+          ...stack('CPU by mode', 'percentunit', { '{{mode}}': cpuShare('mode!~"idle|user"'), user: cpuShare('mode="user"') }),
+          colors: { user: 'blue', iowait: 'orange', irq: 'yellow' },
+        },
         stack('Memory usage', 'bytes', {
           used: `node_memory_MemTotal_bytes{${of}} - node_memory_MemFree_bytes{${of}} - node_memory_Buffers_bytes{${of}} - node_memory_Cached_bytes{${of}}`,
           'cache and buffers': `node_memory_Buffers_bytes{${of}} + node_memory_Cached_bytes{${of}}`,

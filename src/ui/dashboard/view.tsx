@@ -73,6 +73,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
     .map((one) => `${one.variable.label || one.variable.name}: ${shownText(one)}`)
     .join(', ')
     .slice(0, 200)
+  const values = chosen.map(shownText).join(', ').slice(0, 200) || 'Options'
   // the URL takes precedence over the file
   const isMarked = ({ name, isOn }: AnnotationData): boolean => (parameters.get(`mark-${name}`) ?? String(isOn)) === 'true'
   const marked = dashboard.annotations.filter(({ isHidden }) => !isHidden)
@@ -98,11 +99,11 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
                 <Button
                   class={styles.unfold}
                   icon={SlidersHorizontal}
-                  aria-label={`Variables and links. ${choices}`}
+                  aria-label={`Variables and links: ${values}`}
                   aria-expanded={showsVariables}
                   onClick={() => setShowsVariables(!showsVariables)}
                 >
-                  <span>{chosen.map(shownText).join(', ').slice(0, 200) || 'Options'}</span>
+                  <span>{values}</span>
                 </Button>
                 <TimePicker range={range} set={setRange} />
                 <RefreshControl refresh={refresh} choose={(every) => set({ refresh: every })} again={again} />

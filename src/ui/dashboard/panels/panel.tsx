@@ -83,7 +83,7 @@ export function Panel(props: Props) {
       class={styles.panel}
       data-panel={panel.kind}
       data-small={(['stat', 'gauge'].includes(panel.kind) && width <= smallColumnsMax) || undefined}
-      data-narrow={(width <= 2 && !isAlone && pageWidthPx >= narrowPx) || undefined}
+      data-narrow={(width <= 3 && !isAlone && pageWidthPx >= narrowPx) || undefined}
       data-away={!isInView || undefined}
       data-transparent={panel.isTransparent || undefined}
       data-alone={isAlone || undefined}
@@ -119,7 +119,7 @@ export function Panel(props: Props) {
           <Dropdown
             label="What is missing"
             class={styles.note}
-            button={{ kind: 'plain', isSmall: true, class: styles.gaps, 'aria-label': 'What is missing' }}
+            button={{ kind: 'plain', isSmall: true, class: styles.gaps, title: 'What is missing' }}
             text={<State of="warning">incomplete</State>}
           >
             {() => <span role="note">{found.gaps.join(' ').slice(0, 2000)}</span>}

@@ -41,7 +41,7 @@ function Values({ held, label, choose }: LabelledProps) {
     <Dropdown
       label={label}
       button={{ class: styles.variable, 'aria-label': `${label}: ${text}` }}
-      text={[<span class={styles.label}>{label}</span>, <span class={styles.value}>{text}</span>, <Icon of={ChevronDown} />]}
+      text={[<span class={styles.label}>{label} </span>, <span class={styles.value}>{text}</span>, <Icon of={ChevronDown} />]}
       onClose={apply}
     >
       {(close) => (
@@ -74,7 +74,7 @@ function Filters({ held: { chosen, variable }, label, choose }: LabelledProps) {
             onClick={() => choose(chosen.filter((one) => one !== text))}
           >
             <span class={styles.label}>
-              {filter.label} {filter.operator}
+              {filter.label} {filter.operator}{' '}
             </span>
             <span class={styles.value}>{filter.value.slice(0, 200)}</span>
             <Icon of={X} />
