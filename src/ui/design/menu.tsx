@@ -16,7 +16,7 @@ export function MenuItems({ children }: { children: ComponentChildren }) {
   // The popover around the list is shown after this effect, and nothing hidden can take the focus
   useLayoutEffect(() => queueMicrotask(() => list.current?.focus({ preventScroll: true })), [])
   const move = (event: KeyboardEvent): void => {
-    const items = [...list.current!.querySelectorAll<HTMLElement>('a, input, button:not(:disabled)')]
+    const items = [...(event.currentTarget as HTMLElement).querySelectorAll<HTMLElement>('a, input, button:not(:disabled)')]
     const at = items.indexOf(document.activeElement as HTMLElement)
     const next = { ArrowDown: (at + 1) % items.length, ArrowUp: Math.max(at, 0) - 1, Home: 0, End: -1 }[event.key]
     if (next === undefined) return
