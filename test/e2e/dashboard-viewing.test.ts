@@ -102,9 +102,9 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
   it('has one line of controls on a phone, and small panels side by side', async () => {
     await page.setViewportSize({ width: 320, height: 700 })
     await open('d/promhive-self')
-    const topsOf = async (all) => new Set(await Promise.all(all.map(async (one) => (await one.boundingBox()).y))).size
+    const linesOf = async (all) => new Set(await Promise.all(all.map(async (one) => (await one.boundingBox()).y))).size
     const controls = [/^Variables/, /^Time range/, /^Refresh/, /^Auto refresh/].map((name) => page.getByRole('button', { name }))
-    expect([await topsOf(controls), await topsOf([tile('Series'), tile('Samples per second')])]).toEqual([1, 1])
+    await eventually(async () => [await linesOf(controls), await linesOf([tile('Series'), tile('Samples per second')])]).toEqual([1, 1])
     await controls[0].click()
     await page.getByRole('button', { name: 'Server: All' }).waitFor()
   })

@@ -14,8 +14,6 @@ type Panel = Readonly<{
   isStacked?: boolean
   /** A stat shows its legend even if there is only one series. */
   isNamed?: boolean
-  /** A stat also draws the last hour. Its value may then be one step old. */
-  hasSparkline?: boolean
   /** Pattern for the legends of series that are drawn below zero. */
   negative?: string
   /** Colours of series by their legend. */
@@ -142,7 +140,6 @@ function panelOf(panel: Panel): Json {
     unit = 'short',
     queries,
     isStacked = false,
-    hasSparkline = false,
     negative,
     min,
     max,
@@ -151,7 +148,6 @@ function panelOf(panel: Panel): Json {
     nothing,
   } = panel
   const isGraph = kind === 'timeseries'
-  const isInstant = !isGraph && !hasSparkline
   const steps = worse === undefined ? [{ color: isGraph ? 'green' : 'blue', value: null }] : [{ color: 'green', value: null }, { color: 'orange', value: worse[0] }, { color: 'red', value: worse[1] }] // prettier-ignore
   const custom = {
     fillOpacity: isStacked ? 35 : 10,
@@ -166,16 +162,14 @@ function panelOf(panel: Panel): Json {
     description,
     datasource: source,
     // Keeps $__rate_interval short in long time ranges, so that a rate is the present one
-    ...(isInstant && { maxDataPoints: 1_000_000 }),
-    // A fixed length keeps the step short, and so the last value recent
-    ...(hasSparkline && { timeFrom: '1h', maxDataPoints: 240 }),
+    ...(!isGraph && { maxDataPoints: 1_000_000 }),
     targets: Object.entries(queries).map(([legend, expr], i) => ({
       refId: 'ABCDEFGHIJ'[i],
       datasource: source,
       expr,
       legendFormat: legend,
       // A range query would show the last value of a series that has ended
-      ...(isInstant && { instant: true, range: false }),
+      ...(!isGraph && { instant: true, range: false }),
       ...(kind === 'table' && { format: 'table' }),
     })),
     fieldConfig: {
@@ -199,8 +193,8 @@ function panelOf(panel: Panel): Json {
       : kind === 'table'
         ? { showHeader: true }
         : {
-            reduceOptions: { calcs: [hasSparkline ? 'last' : 'lastNotNull'], fields: '', values: false },
-            ...(kind === 'stat' && { graphMode: hasSparkline ? 'area' : 'none', colorMode: worse === undefined ? 'none' : 'value' }),
+            reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
+            ...(kind === 'stat' && { graphMode: 'none', colorMode: worse === undefined ? 'none' : 'value' }),
             ...(panel.isNamed === true && { textMode: 'value_and_name' }),
             ...(kind === 'bargauge' && { orientation: 'horizontal' }),
           },

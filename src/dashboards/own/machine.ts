@@ -32,7 +32,7 @@ export const machine = dashboard({
         gauge('CPU', { busy }, [0.8, 0.95], tall),
         gauge('Memory', { used: memory }, [0.8, 0.92], tall),
         gauge('Fullest disk', { full: `max(${used})` }, [0.8, 0.9], tall),
-        stat('Load per CPU', { load: `node_load5{${of}} / ${cpus}` }, { ...tall, worse: [1, 3], hasSparkline: true }),
+        stat('Load per CPU', { load: `node_load5{${of}} / ${cpus}` }, { ...tall, worse: [1, 3] }),
         stat('Uptime', { uptime: `time() - node_boot_time_seconds{${of}}` }, { ...tall, unit: 's' }),
         {
           ...stat('Disk full in', {

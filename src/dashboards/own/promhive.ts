@@ -11,8 +11,6 @@ const medianAndTail = (metric: string): Readonly<Record<string, string>> => ({
   '99th percentile': quantile(0.99, metric),
 })
 
-const trend = { hasSparkline: true }
-
 export const promhive = dashboard({
   uid: 'promhive-self',
   title: 'Promhive',
@@ -23,12 +21,12 @@ export const promhive = dashboard({
     {
       title: 'Now',
       panels: [
-        stat('Series', { series: `sum(prometheus_tsdb_head_series{${of}})` }, trend),
-        stat('Samples per second', { samples: `sum(${rate('prometheus_tsdb_head_samples_appended_total')})` }, trend),
+        stat('Series', { series: `sum(prometheus_tsdb_head_series{${of}})` }),
+        stat('Samples per second', { samples: `sum(${rate('prometheus_tsdb_head_samples_appended_total')})` }),
         stat('Targets down', { down: 'count(up == 0) or vector(0)' }, { worse: [1, 5] }),
         stat('Firing alerts', { alerts: 'count(ALERTS{alertstate="firing"}) or vector(0)' }, { worse: [1, 10] }),
-        stat('Memory', { memory: `sum(process_resident_memory_bytes{${of}})` }, { ...trend, unit: 'bytes' }),
-        stat('CPU cores used', { used: `sum(${rate('process_cpu_seconds_total')})` }, trend),
+        stat('Memory', { memory: `sum(process_resident_memory_bytes{${of}})` }, { unit: 'bytes' }),
+        stat('CPU cores used', { used: `sum(${rate('process_cpu_seconds_total')})` }),
       ],
     },
     {

@@ -5,7 +5,7 @@ import { useRef, useState } from 'preact/hooks'
 import { classes } from '../../design/classes.ts'
 import { Dropdown } from '../../design/popover.tsx'
 import { State } from '../../design/state.tsx'
-import { clockText } from '../../text.ts'
+import { clockText, timeText } from '../../text.ts'
 import { later } from '../later.tsx'
 import type { LinkChoice, Linking } from './data-links.tsx'
 import { Message } from './message.tsx'
@@ -71,6 +71,7 @@ export function Panel(props: Props) {
   const linking: Linking = { scope, time, choose: (choice, anchor = header.current!) => setLinks({ choice, anchor }) }
   const Body = useBody(panel.kind, wasSeen.current)
   const own = timeOfPanel(panel, shown, scope)
+  const hasOwnTime = (panel.timeFrom !== '' || panel.timeShift !== '') && own.startMs !== shown.startMs
   const title = titleOf(panel, shown, widthPx, scrapeMs, scope)
   const found = hasNoQueries(panel.kind) ? nothing : loaded.answer
   const happened = marksFor(marks, found?.requests ?? [], panel.kind)
@@ -94,36 +95,16 @@ export function Panel(props: Props) {
     >
       <header ref={header}>
         <h3 title={title}>{title}</h3>
-        {panel.description !== '' && <Hint icon={Info} label="About this panel" text={readable(panel.description, scope)} />}
-        {(panel.timeFrom !== '' || panel.timeShift !== '') && own.startMs !== shown.startMs && (
-          <Hint
-            icon={History}
-            label="This panel has its own time range"
-            text={`This panel shows ${clockText(own.startMs)} to ${clockText(own.endMs)}.`}
-            isProminent
-          />
-        )}
-        {happened.count > 0 && (
-          <Hint
-            icon={Bell}
-            label={`${happened.count} restarts, versions and alerts`}
-            text={`${happened.count} restarts, versions and alerts are too many to mark. Zoom in to see them.`}
-          />
-        )}
+        <Hints
+          description={readable(panel.description, scope)}
+          ownTime={hasOwnTime ? own : null}
+          unmarked={happened.count}
+          gaps={found?.gaps ?? []}
+        />
         {isStale && (
           <span class={classes(styles.status, 'late')} title={loaded.problem}>
             {isLoading ? 'Loading …' : <State of="warning">data of {clockText(loaded.atMs)}</State>}
           </span>
-        )}
-        {found !== null && found.gaps.length > 0 && (
-          <Dropdown
-            label="What is missing"
-            class={styles.note}
-            button={{ kind: 'plain', isSmall: true, class: styles.gaps, title: 'What is missing' }}
-            text={<State of="warning">incomplete</State>}
-          >
-            {() => <span role="note">{found.gaps.join(' ').slice(0, 2000)}</span>}
-          </Dropdown>
         )}
         <span class="push" />
         {props.tools}
@@ -193,6 +174,47 @@ export function Panel(props: Props) {
     </section>
   )
 }
+
+type HintsProps = Readonly<{
+  description: string
+  /** Null if the panel has the range of the page. */
+  ownTime: Shown | null
+  /** The number of events, if they are too many to mark. */
+  unmarked: number
+  gaps: readonly string[]
+}>
+
+/** Buttons beside the title, each of which opens a note. */
+const Hints = ({ description, ownTime, unmarked, gaps }: HintsProps) => (
+  <>
+    {description !== '' && <Hint icon={Info} label="About this panel" text={description} />}
+    {ownTime !== null && (
+      <Hint
+        icon={History}
+        label="Time override"
+        text={`This panel shows ${timeText(ownTime.startMs)} to ${timeText(ownTime.endMs)}.`}
+        isProminent
+      />
+    )}
+    {unmarked > 0 && (
+      <Hint
+        icon={Bell}
+        label={`${unmarked} restarts, versions and alerts`}
+        text={`${unmarked} restarts, versions and alerts are too many to mark. Zoom in to see them.`}
+      />
+    )}
+    {gaps.length > 0 && (
+      <Dropdown
+        label="What is missing"
+        class={styles.note}
+        button={{ kind: 'plain', isSmall: true, class: styles.gaps, title: 'What is missing' }}
+        text={<State of="warning">incomplete</State>}
+      >
+        {() => <span role="note">{gaps.join(' ').slice(0, 2000)}</span>}
+      </Dropdown>
+    )}
+  </>
+)
 
 type HintProps = Readonly<{ icon: IconNode; label: string; text: string; isProminent?: boolean }>
 

@@ -11,8 +11,8 @@ import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { lengthOf, ValueText } from './value-text.tsx'
 
-/** From this size on, text needs less contrast, and so keeps a brighter colour. */
-const largeTextPx = 24
+/** From this size on, bold text needs less contrast, and so keeps a brighter colour. */
+const largeTextPx = 20
 const namePx = 18
 
 export default function StatPanel({ panel, answer, linking }: PanelProps) {
@@ -70,10 +70,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
                 </Linked>
               </b>
               {graphMode === 'area' && !isList && room.height >= 48 && item.field.values.length > 2 && (
-                <Sparkline
-                  values={item.field.values}
-                  color={hasGround ? 'currentcolor' : visible(color || 'blue', colors.theme, ratios.area)}
-                />
+                <Sparkline values={item.field.values} color={hasGround ? 'white' : visible(color || 'blue', colors.theme, ratios.area)} />
               )}
             </div>
           )

@@ -70,6 +70,11 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
       filtered.every((item) => matches(filters.get(item.name)!, cellOf(item, item.field.values[at] ?? null).text)),
     )
   }, [sorted, filters, items])
+  const totalOf = (item: Item, { fields, reducer }: NonNullable<typeof footer>): string => {
+    if (item.field.kind !== 'number' || (fields.length > 0 && !fields.includes(item.name))) return ''
+    const values = order.toSorted((a, b) => a - b).map((at) => item.field.values[at] ?? null)
+    return cellOf(item, reduced(values, reducer)).text
+  }
   const linksOf = (at: number, item: Item): LinkChoice =>
     choiceOf(item, item.field.values[at], {
       cells: items.map(({ field, name }) => ({ name: field.legend === '' ? field.name : name, text: String(field.values[at] ?? '') })),
@@ -137,15 +142,7 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
               <tr>
                 {items.map((item, i) => (
                   <td key={i} data-align={alignmentOf(item)}>
-                    {item.field.kind === 'number' && (footer.fields.length === 0 || footer.fields.includes(item.name))
-                      ? cellOf(
-                          item,
-                          reduced(
-                            order.toSorted((a, b) => a - b).map((at) => item.field.values[at] ?? null),
-                            footer.reducer,
-                          ),
-                        ).text
-                      : ''}
+                    {totalOf(item, footer)}
                   </td>
                 ))}
               </tr>

@@ -7,7 +7,7 @@ import { isPresent, reduced, type Cell } from '../reduce.ts'
 import { merged, joinedBy } from './joins.ts'
 import { asMatrix, extracted } from './extraction.ts'
 import { grouped, withCalculated } from './calculations.ts'
-import { boolean, list, number, record, records, text, texts, type Options } from './options.ts'
+import { boolean, number, record, records, text, texts, type Options } from './options.ts'
 
 type Transform = (frames: readonly Frame[], options: Options) => readonly Frame[]
 
