@@ -147,7 +147,7 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
       ['team=large', '25%', false],
     ])
     await machinesOn(page).getByRole('link', { name: addresses[3] }).first().click()
-    await page.getByRole('region', { name: 'Memory', exact: true }).locator('.nothing').waitFor()
+    await page.getByRole('region', { name: 'Memory', exact: true }).getByText('No data', { exact: true }).waitFor()
     await page.goBack()
     await machinesOn(page).getByRole('link', { name: addresses[3] }).last().click()
     await page.getByRole('region', { name: 'Memory', exact: true }).getByText('40').waitFor()
@@ -168,8 +168,11 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
       await machinesOn(page).getByRole('link', { name: address }).click()
       await panelsSettled(page)
       const tile = page.getByRole('region', { name: 'CPU', exact: true })
-      await tile.locator('.gauge, .nothing').waitFor()
-      expect(await tile.locator('.gauge').count()).toBe(count)
+      await tile
+        .locator('[data-value]')
+        .or(tile.getByText('No data', { exact: true }))
+        .waitFor()
+      expect(await tile.locator('[data-value]').count()).toBe(count)
       await page.goBack()
     }
     await page.close()

@@ -16,6 +16,8 @@ type Panel = Readonly<{
   isNamed?: boolean
   /** Pattern for the legends of series that are drawn below zero. */
   negative?: string
+  /** Colours of series by their legend. */
+  colors?: Readonly<Record<string, string>>
   min?: number
   max?: number
   /** Thresholds for a warning and for a bad value. */
@@ -125,6 +127,11 @@ const variableOf = ({ name, label, query, isMulti = false }: Variable): Json => 
   ...(isMulti && { allValue: '.*', current: { text: 'All', value: ['$__all'] } }),
 })
 
+const override = (matcher: string, options: string, property: string, value: unknown): Json => ({
+  matcher: { id: matcher, options },
+  properties: [{ id: property, value }],
+})
+
 function panelOf(panel: Panel): Json {
   const {
     title,
@@ -143,7 +150,7 @@ function panelOf(panel: Panel): Json {
   const isGraph = kind === 'timeseries'
   const steps = worse === undefined ? [{ color: isGraph ? 'green' : 'blue', value: null }] : [{ color: 'green', value: null }, { color: 'orange', value: worse[0] }, { color: 'red', value: worse[1] }] // prettier-ignore
   const custom = {
-    fillOpacity: isStacked ? 35 : 8,
+    fillOpacity: isStacked ? 35 : 10,
     lineWidth: 1,
     showPoints: 'never',
     spanNulls: false,
@@ -176,10 +183,10 @@ function panelOf(panel: Panel): Json {
         color: { mode: isGraph ? 'palette-classic' : 'thresholds' },
         ...(isGraph && { custom }),
       },
-      overrides:
-        negative === undefined
-          ? []
-          : [{ matcher: { id: 'byRegexp', options: negative }, properties: [{ id: 'custom.transform', value: 'negative-Y' }] }],
+      overrides: [
+        ...(negative === undefined ? [] : [override('byRegexp', negative, 'custom.transform', 'negative-Y')]),
+        ...Object.entries(panel.colors ?? {}).map(([name, fixedColor]) => override('byName', name, 'color', { mode: 'fixed', fixedColor })),
+      ],
     },
     options: isGraph
       ? { legend: { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] }, tooltip: { mode: 'multi', sort: 'desc' } }
@@ -187,7 +194,7 @@ function panelOf(panel: Panel): Json {
         ? { showHeader: true }
         : {
             reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
-            ...(kind === 'stat' && { graphMode: 'none', colorMode: 'value' }),
+            ...(kind === 'stat' && { graphMode: 'none', colorMode: worse === undefined ? 'none' : 'value' }),
             ...(panel.isNamed === true && { textMode: 'value_and_name' }),
             ...(kind === 'bargauge' && { orientation: 'horizontal' }),
           },
