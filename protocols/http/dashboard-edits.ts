@@ -1,34 +1,72 @@
 // Editing a dashboard. The page holds the text of its file. It sends the text with some edits, and gets the patched text and a preview.
 // The server stores nothing until the page saves that text.
 import type { Place } from './dashboard-grid.ts'
-import type { DashboardData, ThresholdData } from './dashboards.ts'
+import type { DashboardData, MappingData, ThresholdData } from './dashboards.ts'
+
+export const graphStyles = ['lines', 'area', 'bars', 'points'] as const
+export const legendModes = ['hidden', 'list', 'table'] as const
+/** What gets the colour of a value in a stat or a table. */
+export const colorings = ['none', 'text', 'background'] as const
+
+type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined }
+
+/** Kinds, units, reducers and colours have Grafana's names. Null lets the values decide. */
+export type PanelChange = Optional<{
+  title: string
+  description: string
+  type: string
+  /** Of a text panel. */
+  content: string
+  unit: string
+  decimals: number | null
+  min: number | null
+  max: number | null
+  /** Turns a series into one value. */
+  reducer: string
+  style: (typeof graphStyles)[number]
+  stacking: string
+  legendMode: (typeof legendModes)[number]
+  legendPlacement: string
+  legendReducers: readonly string[]
+  colorScheme: string
+  coloring: (typeof colorings)[number]
+  thresholds: readonly ThresholdData[]
+  mappings: readonly MappingData[]
+  /** Makes each query return a table of the newest values. */
+  queryFormat: 'table'
+  /** Whether the results of all queries become one table. */
+  isMerged: boolean
+}>
+
+/** The rows of DashboardData count from 1; 0 is above the first. */
+export type RowPlace = Readonly<{ row: number; place: Place }>
 
 /** `path` is that of a panel in DashboardData. Members that are missing stay as they are. */
 export type DashboardEdit = Readonly<
   | { kind: 'dashboard'; title?: string | undefined; uid?: string | undefined; tags?: readonly string[] | undefined }
-  | { kind: 'add'; title: string; type: string; unit: string; exprs: readonly string[] }
-  | {
-      kind: 'panel'
-      path: string
-      title?: string | undefined
-      /** Grafana's name of the panel's kind. */
-      type?: string | undefined
-      unit?: string | undefined
-      thresholds?: readonly ThresholdData[] | undefined
-      stacking?: string | undefined
-      /** Null lets the values decide. */
-      min?: number | null | undefined
-      max?: number | null | undefined
-    }
+  /** Without `into`, the panel comes last. */
+  | { kind: 'add'; title: string; type: string; unit: string; exprs: readonly string[]; into?: RowPlace | undefined }
+  | ({ kind: 'panel'; path: string } & PanelChange)
+  /** The colour '' restores the automatic one. */
+  | { kind: 'seriesColor'; path: string; name: string; color: string }
+  /** `name` is that of a table's column before it is renamed. The title '' restores it. */
+  | { kind: 'column'; path: string; name: string; title?: string | undefined; isHidden?: boolean | undefined }
   /** An index after the last query adds one. */
   | { kind: 'query'; path: string; index: number; expr?: string | undefined; legend?: string | undefined }
   | { kind: 'removeQuery'; path: string; index: number }
   | { kind: 'json'; path: string; json: string }
   /** The line counts from the top of the panel's row. */
   | { kind: 'place'; path: string; place: Place }
-  /** Moves a panel into another row. The rows of DashboardData count from 1; 0 is above the first. */
-  | { kind: 'move'; path: string; row: number; place: Place }
+  /** Moves a panel into another row. */
+  | ({ kind: 'move'; path: string } & RowPlace)
   | { kind: 'duplicate' | 'remove'; path: string }
+  /** Adds an empty row at the end. */
+  | { kind: 'addRow'; title: string }
+  | { kind: 'row'; row: number; title?: string | undefined; isCollapsed?: boolean | undefined }
+  /** Moves a row with its panels, past the row `to`. */
+  | { kind: 'moveRow'; row: number; to: number }
+  /** Panels that are kept join those above the row. */
+  | { kind: 'removeRow'; row: number; keepsPanels: boolean }
   /** Adds or changes a variable whose options come from a query such as `label_values(up, job)`. */
   | { kind: 'variable'; name: string; query: string; isMulti: boolean }
   | { kind: 'removeVariable'; name: string }
@@ -40,6 +78,8 @@ export type DraftRequest = Readonly<{ text: string; edits: readonly DashboardEdi
 export type EditedPanel = Readonly<{
   path: string
   type: string
+  /** The kind in the file, such as `graph`, if most settings need the panel to be converted first; else ''. */
+  oldType: string
   /** Also those that are empty, or for other data sources. */
   queries: readonly Readonly<{ ref: string; expr: string; legend: string }>[]
   json: string

@@ -43,3 +43,14 @@ export function inserted<T extends Readonly<{ place: Place }>>(panels: readonly 
   const [x, y, width, height] = added.place
   return compacted([...compacted(panels), { ...added, place: [x, y - 0.5, width, height] }])
 }
+
+/** The first line below all these places. */
+export const bottomOf = (places: readonly Place[]): number => places.reduce((bottom, [, y, , height]) => Math.max(bottom, y + height), 0)
+
+/** The place for a new panel: beside the last one if there is room, else below all. */
+export function freePlace(places: readonly Place[]): Place {
+  const [width, height] = [gridColumns / 2, 8]
+  const top = places.reduce((lowest, [, y]) => Math.max(lowest, y), 0)
+  const isTaken = places.length === 0 || places.some(([x, y, w, h]) => x + w > width && y + h > top)
+  return isTaken ? [0, bottomOf(places), width, height] : [width, top, width, height]
+}

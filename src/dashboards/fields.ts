@@ -59,7 +59,7 @@ function thresholdsOf(from: Json): FieldData['thresholds'] {
 }
 
 /** Mappings with one value each. Before Grafana 8, a mapping was a flat object with a number as its type. */
-function mappingsOf(from: Json): readonly MappingData[] {
+export function mappingsOf(from: Json): readonly MappingData[] {
   const options = recordOf(from['options'])
   const result = recordOf(options['result'])
   const mapping = { kind: 'value', match: '', from: null, to: null, text: textOf(result['text']), color: textOf(result['color']) } as const

@@ -276,7 +276,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
         ['dashboards', 'dialog', 'Import'],
         ['dashboard?uid=promhive-machine', 'dialog', 'Save a copy'],
         ['dashboard?uid=promhive-machine', 'form', 'Add a filter'],
-        ['dashboard?uid=own&edit=1', '.sheet', 'Settings'],
+        ['dashboard?uid=own&edit=1', '[data-sheet]', 'Settings'],
       ].map(([path, form, button = '']) => [path, form, button]),
       2,
     ),
@@ -298,7 +298,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     const typed = await values()
     expect(typed.join()).toMatch(/3\dm/)
     // The editor of dashboards keeps what the server has applied, after a pause in typing
-    if (form === '.sheet')
+    if (form === '[data-sheet]')
       await page
         .getByRole('heading', { name: typed[0] })
         .waitFor()

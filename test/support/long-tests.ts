@@ -49,6 +49,7 @@ export const faultTests = [
   'test/sim/{empty-selectors,paging,restart-paging}.test.ts',
   'test/{sim,e2e}/passing-failures.test.ts',
   'test/e2e/no-access.test.ts',
+  'test/e2e/dashboard-building.test.ts',
   'test/e2e/{nginx,request-memory}.test.ts',
   'test/e2e/page-{faults,gaps,values}.test.ts',
   'test/e2e/hive-pushgateway.test.ts',

@@ -1,24 +1,11 @@
 // Edits Grafana's classic format. Its oldest variant, with `rows`, has no positions, and is converted when an edit needs them.
-import { compacted, inserted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
+import { bottomOf, compacted, freePlace, inserted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
-import { migratedPanel } from '../old-panels.ts'
 import { pathOf } from '../panel-paths.ts'
 import { allPanels } from '../rows.ts'
 import { sourcesOf } from '../sources.ts'
-import {
-  bottomOf,
-  cannotEdit,
-  freePlace,
-  listAt,
-  mutable,
-  nextId,
-  noPanel,
-  objectAt,
-  removeWhere,
-  type EditablePanel,
-  type Format,
-  type Mutable,
-} from './format.ts'
+import { ClassicPanel } from './classic-panel.ts'
+import { listAt, mutable, nextId, noPanel, noRow, objectAt, removeWhere, type EditablePanel, type Format, type Mutable } from './format.ts'
 
 function placeOf(panel: Json): Place {
   const { x, y, w, h } = recordOf(panel['gridPos'])
@@ -28,6 +15,12 @@ function setPlace(panel: Mutable, [x, y, w, h]: Place): void {
   Object.assign(objectAt(panel, 'gridPos'), { h, w, x, y })
 }
 const isRow = (panel: Json): boolean => panel['type'] === 'row'
+
+/** Moves panels up or down together, so that the highest begins at this line. */
+function shiftTo(top: number, panels: readonly Mutable[]): void {
+  const shift = top - panels.reduce((highest, one) => Math.min(highest, placeOf(one)[1]), Infinity)
+  if (shift !== 0) for (const panel of panels) objectAt(panel, 'gridPos')['y'] = placeOf(panel)[1] + shift
+}
 
 type Located = Readonly<{ path: string; list: unknown[]; panel: Mutable }>
 type Placed = Readonly<{ panel: Mutable; place: Place }>
@@ -87,7 +80,7 @@ export class ClassicFormat implements Format {
     const outer = listAt(this.#root, 'panels')
     const sections = this.#sections()
     const target = sections[row]
-    if (target === undefined) throw cannotEdit(`it has no row ${row}`)
+    if (target === undefined) throw noRow(row)
     list.splice(list.indexOf(panel), 1)
     for (const section of sections) section.panels = section.panels.filter((one) => one.panel !== panel)
     target.list ??= target.row?.['collapsed'] === true ? listAt(target.row, 'panels') : outer
@@ -104,6 +97,47 @@ export class ClassicFormat implements Format {
       if (section.list === outer) top += bottomOf(panels.map((one) => one.place))
     }
     return target.list === outer ? `panels/${at}` : `panels/${outer.indexOf(target.row)}/panels/${at}`
+  }
+
+  addRow(title: string): void {
+    this.#convertRows()
+    const list = listAt(this.#root, 'panels')
+    const gridPos = { h: 1, w: 24, x: 0, y: bottomOf(recordsOf(list).map(placeOf)) }
+    list.push({ id: nextId(allPanels(this.#root)), type: 'row', title, collapsed: false, gridPos, panels: [] })
+  }
+
+  renameRow(row: number, title: string): void {
+    const json = this.#oldRow(row) ?? this.#titled(row).json
+    json['title'] = title
+  }
+
+  collapseRow(row: number, isCollapsed: boolean): void {
+    const old = this.#oldRow(row)
+    // Old rows have no titles unless one of them is collapsed or shows its title
+    if (old !== null) return void Object.assign(old, { collapse: isCollapsed, showTitle: true })
+    const { sections, section, json } = this.#titled(row)
+    json['collapsed'] = isCollapsed
+    json['panels'] = isCollapsed ? section.panels.map(({ panel }) => panel) : []
+    this.#stack(sections)
+  }
+
+  moveRow(row: number, to: number): void {
+    this.#titled(to)
+    const { sections, section } = this.#titled(row)
+    this.#stack(sections.toSpliced(row, 1).toSpliced(to, 0, section))
+  }
+
+  removeRow(row: number, keepsPanels: boolean): void {
+    const { sections, section } = this.#titled(row)
+    const above = sections[row - 1]!
+    if (keepsPanels) {
+      const top = above.panels.length === 0 ? placeOf(above.row ?? {})[1] + 1 : bottomOf(above.panels.map(({ place }) => place))
+      const kept = section.panels.map(({ panel }) => panel)
+      shiftTo(top, kept)
+      above.panels = [...above.panels, ...section.panels]
+      if (above.row?.['collapsed'] === true) above.row['panels'] = above.panels.map(({ panel }) => panel)
+    }
+    this.#stack(sections.toSpliced(row, 1))
   }
 
   setVariable(name: string, query: string): Mutable {
@@ -129,6 +163,37 @@ export class ClassicFormat implements Format {
     const panel = mutable(list[Number(steps.at(-1))])
     if (!list.includes(panel) || isRow(panel)) throw noPanel(path)
     return { path, list, panel }
+  }
+
+  /** Null unless the file has `rows`. */
+  #oldRow(row: number): Mutable | null {
+    if (recordsOf(this.#root['panels']).length > 0) return null
+    if (allPanels(this.#root).filter(isRow)[row - 1] === undefined) throw noRow(row)
+    return mutable(recordsOf(this.#root['rows'])[row - 1])
+  }
+
+  #titled(row: number): Readonly<{ sections: readonly Section[]; section: Section; json: Mutable }> {
+    this.#convertRows()
+    const sections = this.#sections()
+    const section = sections[row]
+    if (section === undefined || section.row === null) throw noRow(row)
+    return { sections, section, json: section.row }
+  }
+
+  /** Makes these the sections of the dashboard, one below the other. Panels inside a row's own list take no room. */
+  #stack(sections: readonly Section[]): void {
+    const before = listOf(this.#root['panels'])
+    let top = 0
+    this.#root['panels'] = sections.flatMap(({ row, panels }) => {
+      const inside = new Set(listOf(row?.['panels']))
+      const open = panels.flatMap(({ panel }) => (inside.has(panel) ? [] : [panel]))
+      if (row !== null) shiftTo(top++, [row])
+      shiftTo(top, open)
+      top = Math.max(top, bottomOf(open.map(placeOf)))
+      // The order of the file stays where it can
+      const ordered = open.every((one) => before.includes(one)) ? open.toSorted((a, b) => before.indexOf(a) - before.indexOf(b)) : open
+      return row === null ? ordered : [row, ...ordered]
+    })
   }
 
   /** In the order of the page, beginning with the panels above the first row. */
@@ -202,61 +267,5 @@ export class ClassicFormat implements Format {
     const variable = variables.find(({ type, query }) => type === 'datasource' && query === 'prometheus')
     if (variable !== undefined) return { type: 'prometheus', uid: `\${${textOf(variable['name'])}}` }
     return structuredClone(allPanels(this.#root).find(({ datasource }) => sourceOf(datasource).kind === 'own')?.['datasource'])
-  }
-}
-
-class ClassicPanel implements EditablePanel {
-  readonly json: Mutable
-
-  constructor(json: Mutable) {
-    this.json = json
-  }
-
-  get type(): string {
-    return textOf(migratedPanel(this.json)['type'])
-  }
-
-  set type(type: string) {
-    this.#convertKind()
-    this.json['type'] = type
-  }
-
-  get queries(): EditablePanel['queries'] {
-    return listOf(this.json['targets']).map((one) => ({ ref: textOf(mutable(one)['refId']), spec: mutable(one) }))
-  }
-
-  setTitle(title: string): void {
-    this.json['title'] = title
-  }
-
-  setUnit(unit: string): void {
-    const { json } = this
-    if (json['type'] === 'singlestat') json['format'] = unit || 'none'
-    else if (json['type'] === 'graph' && recordsOf(json['yaxes']).length > 0) mutable(listOf(json['yaxes'])[0])['format'] = unit || 'none'
-    else this.fieldDefaults()['unit'] = unit || undefined
-  }
-
-  fieldDefaults(): Mutable {
-    this.#convertKind()
-    return objectAt(this.json, 'fieldConfig', 'defaults')
-  }
-
-  options(): Mutable {
-    this.#convertKind()
-    return objectAt(this.json, 'options')
-  }
-
-  addQuery(ref: string): void {
-    const targets = listAt(this.json, 'targets')
-    targets.push({ refId: ref, datasource: structuredClone(mutable(targets.at(-1))['datasource']), expr: '' })
-  }
-
-  removeQuery(index: number): void {
-    listAt(this.json, 'targets').splice(index, 1)
-  }
-
-  /** The old options stay, and are ignored. */
-  #convertKind(): void {
-    Object.assign(this.json, migratedPanel(this.json))
   }
 }

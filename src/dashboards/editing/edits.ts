@@ -1,14 +1,15 @@
 // Applies edits to the text of a dashboard, so that only the lines of the changed values differ.
 import type { DashboardEdit, DraftRequest, EditedPanel } from '../../../protocols/http/dashboard-edits.ts'
-import type { ThresholdData } from '../../../protocols/http/dashboards.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { documentsOf, withoutBom } from '../documents.ts'
-import { recordOf, recordsOf, textOf, type Json } from '../json.ts'
+import { recordOf, textOf, type Json } from '../json.ts'
 import { ClassicFormat } from './classic-format.ts'
 import { cannotEdit, mutable, objectAt, type EditablePanel, type Format, type Mutable } from './format.ts'
 import { checkDepth, patched } from './json-patch.ts'
-import { changeType, queryFormats, setExpression, setUnit } from './panel-kinds.ts'
+import { setColumn, setSeriesColor } from './overrides.ts'
+import { queryFormats, setExpression } from './panel-kinds.ts'
+import { changePanel } from './panel-settings.ts'
 import { ResourceFormat } from './resource-format.ts'
 
 const emptyDashboard = {
@@ -46,11 +47,11 @@ export function edited(request: DraftRequest): Readonly<{ text: string; panel: E
 type File = Readonly<{ root: Mutable; format: Format; metadata: Mutable | null }>
 
 /** Unwraps a file in the same way as documents.ts. */
-function fileOf(json: Mutable, metadata: Mutable | null = null): File {
+function fileOf(json: Mutable, resource: Mutable = {}): File {
   if (Object.keys(recordOf(json['dashboard'])).length > 0) return fileOf(mutable(json['dashboard']))
-  if (Object.keys(recordOf(json['spec'])).length > 0)
-    return fileOf(mutable(json['spec']), 'metadata' in json ? objectAt(json, 'metadata') : null)
-  return { root: json, metadata, format: 'elements' in json && 'layout' in json ? new ResourceFormat(json) : new ClassicFormat(json) }
+  if (Object.keys(recordOf(json['spec'])).length > 0) return fileOf(mutable(json['spec']), json)
+  const format = 'elements' in json && 'layout' in json ? new ResourceFormat(json, textOf(resource['apiVersion'])) : new ClassicFormat(json)
+  return { root: json, metadata: 'metadata' in resource ? objectAt(resource, 'metadata') : null, format }
 }
 
 /** Returns the path of the panel that the edit has added or moved, or '' if paths have changed. */
@@ -67,10 +68,16 @@ function apply({ root, format, metadata }: File, edit: DashboardEdit): string | 
       const panel = format.panel(path)
       for (const [index, expr] of edit.exprs.entries()) queryAt(panel, index)['expr'] = expr
       changePanel(panel, { title: edit.title, type: edit.type, unit: edit.unit || undefined })
-      return path
+      return edit.into === undefined ? path : format.move(path, edit.into.row, edit.into.place)
     }
     case 'panel':
       changePanel(format.panel(edit.path), edit)
+      return undefined
+    case 'seriesColor':
+      setSeriesColor(format.panel(edit.path), edit.name, edit.color)
+      return undefined
+    case 'column':
+      setColumn(format.panel(edit.path), edit)
       return undefined
     case 'query': {
       const panel = format.panel(edit.path)
@@ -96,6 +103,19 @@ function apply({ root, format, metadata }: File, edit: DashboardEdit): string | 
     case 'remove':
       format.remove(edit.path)
       return ''
+    case 'addRow':
+      format.addRow(edit.title)
+      return ''
+    case 'row':
+      if (edit.title !== undefined) format.renameRow(edit.row, edit.title)
+      if (edit.isCollapsed !== undefined) format.collapseRow(edit.row, edit.isCollapsed)
+      return ''
+    case 'moveRow':
+      format.moveRow(edit.row, edit.to)
+      return ''
+    case 'removeRow':
+      format.removeRow(edit.row, edit.keepsPanels)
+      return ''
     case 'variable': {
       if (!/^[a-zA-Z]\w*$/.test(edit.name))
         throw cannotEdit('the name of a variable must begin with a letter, and have only letters, digits and "_"')
@@ -107,33 +127,6 @@ function apply({ root, format, metadata }: File, edit: DashboardEdit): string | 
       format.removeVariable(edit.name)
       return undefined
   }
-}
-
-function changePanel(
-  panel: EditablePanel,
-  { title, type, unit, thresholds, stacking, min, max }: Omit<Extract<DashboardEdit, { kind: 'panel' }>, 'kind' | 'path'>,
-): void {
-  if (title !== undefined) panel.setTitle(title)
-  if (type !== undefined && type !== panel.type) changeType(panel, type)
-  if (unit !== undefined) setUnit(panel, unit)
-  if (thresholds !== undefined) setThresholds(panel, thresholds)
-  if (stacking !== undefined) objectAt(panel.fieldDefaults(), 'custom', 'stacking')['mode'] = stacking
-  if (min !== undefined) panel.fieldDefaults()['min'] = min ?? undefined
-  if (max !== undefined) panel.fieldDefaults()['max'] = max ?? undefined
-}
-
-function setThresholds(panel: EditablePanel, steps: readonly ThresholdData[]): void {
-  const defaults = panel.fieldDefaults()
-  const thresholds = objectAt(defaults, 'thresholds')
-  const before = recordsOf(thresholds['steps'])
-  thresholds['mode'] ??= 'absolute'
-  thresholds['steps'] = steps
-    .toSorted((a, b) => (a.value ?? -Number.MAX_VALUE) - (b.value ?? -Number.MAX_VALUE))
-    .map((step, i) => ({ ...before[i], ...step }))
-  // Without a style, a graph does not show its thresholds
-  if (panel.type !== 'timeseries' || steps.length < 2) return
-  const style = objectAt(defaults, 'custom', 'thresholdsStyle')
-  if ((style['mode'] ?? 'off') === 'off') style['mode'] = 'dashed'
 }
 
 function queryAt(panel: EditablePanel, index: number): Mutable {
@@ -160,9 +153,9 @@ function replaceJson(panel: Mutable, text: string): void {
 /** Null if there is no such panel, for example after the edit that added it was undone. */
 function described(format: Format, path: string): EditedPanel | null {
   try {
-    const { type, queries, json } = format.panel(path)
+    const { type, oldType, queries, json } = format.panel(path)
     const texts = queries.map(({ ref, spec }) => ({ ref, expr: textOf(spec['expr']), legend: textOf(spec['legendFormat']) }))
-    return { path, type, queries: texts, json: JSON.stringify(json, null, 2) }
+    return { path, type, oldType, queries: texts, json: JSON.stringify(json, null, 2) }
   } catch (thrown) {
     if (thrown instanceof PromhiveError) return null
     throw thrown

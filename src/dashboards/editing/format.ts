@@ -17,6 +17,12 @@ export interface Format {
   place(path: string, place: Place): string
   /** @param row counts from 1; 0 is above the first row. */
   move(path: string, row: number, place: Place): string
+  addRow(title: string): void
+  /** Methods that take a row throw BAD_REQUEST if there is no such row, or if it has no title. */
+  renameRow(row: number, title: string): void
+  collapseRow(row: number, isCollapsed: boolean): void
+  moveRow(row: number, to: number): void
+  removeRow(row: number, keepsPanels: boolean): void
   /** Adds a variable of this name if there is none. Returns the object that has its `multi` and `includeAll`. */
   setVariable(name: string, query: string): Mutable
   removeVariable(name: string): void
@@ -26,21 +32,28 @@ export interface EditablePanel {
   /** The whole panel, as users edit its JSON. */
   readonly json: Mutable
   type: string
+  /** The kind in the file, if it is one that Grafana has replaced; else ''. */
+  readonly oldType: string
   /** `spec` has `expr` and `legendFormat`. */
   readonly queries: readonly Readonly<{ ref: string; spec: Mutable }>[]
-  setTitle(title: string): void
+  /** Has `title` and `description`. */
+  heading(): Mutable
   setUnit(unit: string): void
-  /** Returns `fieldConfig.defaults`. A panel of an old kind is converted first, because it has none. */
-  fieldDefaults(): Mutable
+  setContent(content: string): void
+  /** Has `defaults` and `overrides`. A panel of an old kind is converted first, because it has neither. */
+  fieldConfig(): Mutable
   /** Returns the options of its kind, after the same conversion. */
   options(): Mutable
+  /** After the same conversion. `spec` has `options` and `disabled`. */
+  transformations(): readonly Readonly<{ id: string; spec: Mutable }>[]
+  addTransformation(index: number, id: string, options: Json): void
+  removeTransformation(index: number): void
   addQuery(ref: string): void
   removeQuery(index: number): void
 }
 
-export const newPanelSize = { width: 12, height: 8 } as const
-
 export const cannotEdit = (why: string): PromhiveError => new PromhiveError('BAD_REQUEST', `cannot edit the dashboard: ${why}`)
+export const noRow = (row: number): PromhiveError => cannotEdit(`it has no row ${row}`)
 export const noPanel = (path: string): PromhiveError => cannotEdit(`it has no panel at ${JSON.stringify(path)}`)
 
 /** The value itself if it is an object; otherwise an empty object that belongs to nothing. */
@@ -50,6 +63,8 @@ export const mutable = (value: unknown): Mutable => recordOf(value) as Mutable
 export function objectAt(owner: Mutable, ...keys: readonly string[]): Mutable {
   return keys.reduce((outer, key) => (outer[key] = mutable(outer[key])), owner)
 }
+
+export const defaultsOf = (panel: EditablePanel): Mutable => objectAt(panel.fieldConfig(), 'defaults')
 
 /** The list below a key, which is created if it is missing. */
 export function listAt(owner: Mutable, key: string): unknown[] {
@@ -63,14 +78,3 @@ export function removeWhere(list: unknown[], isRemoved: (item: Mutable) => boole
 }
 
 export const nextId = (panels: readonly Json[]): number => 1 + panels.reduce((most, { id }) => Math.max(most, numberOf(id) ?? 0), 0)
-
-/** The first line below all these places. */
-export const bottomOf = (places: readonly Place[]): number => places.reduce((bottom, [, y, , height]) => Math.max(bottom, y + height), 0)
-
-/** The place for a new panel: beside the last one if there is room, else below all. */
-export function freePlace(places: readonly Place[]): Place {
-  const { width, height } = newPanelSize
-  const top = places.reduce((lowest, [, y]) => Math.max(lowest, y), 0)
-  const isTaken = places.length === 0 || places.some(([x, y, w, h]) => x + w > width && y + h > top)
-  return isTaken ? [0, bottomOf(places), width, height] : [width, top, width, height]
-}

@@ -1,6 +1,6 @@
 // The settings that each kind of panel needs to show the right values, here and in Grafana.
 import { recordOf, textOf, type Json } from '../json.ts'
-import { mutable, objectAt, type EditablePanel, type Mutable } from './format.ts'
+import { defaultsOf, mutable, objectAt, type EditablePanel, type Mutable } from './format.ts'
 
 /** Tables need the newest value of each series as a row, and heat maps need buckets. All other kinds need series. */
 export const queryFormats: ReadonlyMap<string, Json> = new Map([
@@ -33,11 +33,12 @@ export function changeType(panel: EditablePanel, type: string): void {
   if (type === 'heatmap') panel.options()['calculate'] = false
   panel.type = type
   if (type === 'heatmap') inferBucketUnit(panel)
+  else if (type === 'text') panel.options()['mode'] ??= 'markdown'
   else changeColors(panel, previous)
 }
 
 function changeColors(panel: EditablePanel, previous: string): void {
-  const defaults = panel.fieldDefaults()
+  const defaults = defaultsOf(panel)
   const thresholds = defaultThresholds.get(panel.type)
   const isUnchanged = JSON.stringify(defaults['thresholds']) === JSON.stringify(defaultThresholds.get(previous))
   if (defaults['thresholds'] === undefined || isUnchanged) defaults['thresholds'] = structuredClone(thresholds)

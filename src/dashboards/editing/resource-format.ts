@@ -1,22 +1,21 @@
 // Edits the format that Grafana writes since version 13: panels are in `elements`, and a tree of layouts refers to them by name.
-import { compacted, inserted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
+import { bottomOf, compacted, freePlace, inserted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import {
-  bottomOf,
   cannotEdit,
-  freePlace,
   listAt,
   mutable,
   nextId,
   noPanel,
+  noRow,
   objectAt,
   removeWhere,
   type EditablePanel,
   type Format,
   type Mutable,
 } from './format.ts'
+import { dataQuery, ResourcePanel, specOf } from './resource-panel.ts'
 
-const specOf = (owner: unknown): Mutable => mutable(mutable(owner)['spec'])
 const nameIn = (item: unknown): string => textOf(recordOf(specOf(item)['element'])['name'])
 
 function placeOf(item: unknown): Place {
@@ -34,25 +33,38 @@ const rowsAmong = (items: unknown): readonly Json[] =>
     .filter(({ kind }) => kind === 'GridLayoutRow')
     .toSorted((a, b) => placeOf(a)[1] - placeOf(b)[1])
 
+/** A row or tab that has a title. `layout` is the one that lists it. */
+type Title = Readonly<{ row: Mutable; layout: Json }>
+const isGrid = (part: Grid | Title): part is Grid => 'items' in part
+const isTitle = (part: Grid | Title): part is Title => 'row' in part
+
+/** The key of a layout's rows or tabs; `items` if it has neither. */
+const childrenKeyOf = ({ kind }: Json): string => (kind === 'RowsLayout' ? 'rows' : kind === 'TabsLayout' ? 'tabs' : 'items')
+const childrenOf = (layout: Json): unknown[] => listAt(specOf(layout), childrenKeyOf(layout))
+
 /** The grids of a layout and the titles of its rows, in the order of the page. */
-function partsOf(layout: Json): readonly (Grid | 'title')[] {
-  const spec = specOf(layout)
-  if (layout['kind'] === 'RowsLayout' || layout['kind'] === 'TabsLayout')
-    return recordsOf(spec['rows'] ?? spec['tabs'])
-      .map(specOf)
-      .flatMap((row) => [...(row['hideHeader'] === true ? [] : ['title' as const]), ...partsOf(recordOf(row['layout']))])
+function partsOf(layout: Json): readonly (Grid | Title)[] {
+  const children = specOf(layout)[childrenKeyOf(layout)]
+  if (childrenKeyOf(layout) !== 'items')
+    return recordsOf(children).flatMap((row) => [
+      ...(specOf(row)['hideHeader'] === true ? [] : [{ row, layout }]),
+      ...partsOf(recordOf(specOf(row)['layout'])),
+    ])
   const grid = (items: unknown): readonly Grid[] =>
     Array.isArray(items) ? [{ items, hasPlaces: layout['kind'] !== 'AutoGridLayout' }] : []
-  return [...grid(spec['items']), ...rowsAmong(spec['items']).flatMap((row) => ['title' as const, ...grid(specOf(row)['elements'])])]
+  return [...grid(children), ...rowsAmong(children).flatMap((row) => [{ row, layout }, ...grid(specOf(row)['elements'])])]
 }
 
-const gridsOf = (layout: Json): readonly Grid[] => partsOf(layout).filter((part) => part !== 'title')
+const gridsOf = (layout: Json): readonly Grid[] => partsOf(layout).filter(isGrid)
 
 export class ResourceFormat implements Format {
   readonly #root: Mutable
+  readonly #apiVersion: string
 
-  constructor(root: Mutable) {
+  /** @param apiVersion '' if the file has only the resource's `spec`. */
+  constructor(root: Mutable, apiVersion: string) {
     this.#root = root
+    this.#apiVersion = apiVersion
   }
 
   setUid(uid: string): void {
@@ -60,7 +72,7 @@ export class ResourceFormat implements Format {
   }
 
   panel(path: string): EditablePanel {
-    return new ResourcePanel(this.#locate(path).element)
+    return new ResourcePanel(this.#locate(path).element, this.#apiVersion)
   }
 
   add(): string {
@@ -106,10 +118,8 @@ export class ResourceFormat implements Format {
 
   move(path: string, row: number, place: Place): string {
     const { grid, item } = this.#locate(path)
-    const parts = partsOf(recordOf(this.#root['layout']))
-    const starts = [0, ...parts.flatMap((part, i) => (part === 'title' ? [i + 1] : []))]
-    const target = parts[starts[row] ?? -1]
-    if (target === undefined || target === 'title') throw cannotEdit(`it has no row ${row} that can hold panels`)
+    const target = this.#gridOfRow(row)
+    if (target === null) throw cannotEdit(`it has no row ${row} that can hold panels`)
     removeWhere(grid.items, (one) => one === item)
     if (grid.hasPlaces) this.#arrange(grid, compacted)
     item['kind'] = target.hasPlaces ? 'GridLayoutItem' : 'AutoGridLayoutItem'
@@ -118,6 +128,66 @@ export class ResourceFormat implements Format {
     if (target.hasPlaces) this.#arrange(target, (items) => inserted(items.filter(isOther), { item, place }))
     else for (const key of Object.keys(positionOf(place))) delete specOf(item)[key]
     return path
+  }
+
+  addRow(title: string): void {
+    const layout = objectAt(this.#root, 'layout')
+    const children = childrenOf(layout)
+    const spec = { title, layout: { kind: 'GridLayout', spec: { items: [] } } }
+    const row = { kind: 'RowsLayoutRow', spec: { ...spec, collapse: false } }
+    if (layout['kind'] === 'TabsLayout') children.push({ kind: 'TabsLayoutTab', spec })
+    else if (layout['kind'] === 'RowsLayout') children.push(row)
+    else if (rowsAmong(children).length > 0) {
+      children.push({ kind: 'GridLayoutRow', spec: { y: bottomOf(children.map(placeOf)), collapsed: false, title, elements: [] } })
+      this.#stackRows()
+    } else {
+      // As in Grafana, the panels above the first row get a row without a title
+      const above = { kind: 'RowsLayoutRow', spec: { title: '', collapse: false, hideHeader: true, layout } }
+      this.#root['layout'] = { kind: 'RowsLayout', spec: { rows: children.length === 0 ? [row] : [above, row] } }
+    }
+  }
+
+  renameRow(row: number, title: string): void {
+    specOf(this.#title(row).row)['title'] = title
+  }
+
+  collapseRow(index: number, isCollapsed: boolean): void {
+    const { row, layout } = this.#title(index)
+    if (layout['kind'] === 'TabsLayout') throw cannotEdit('this row is a tab in Grafana, which cannot be collapsed')
+    specOf(row)[layout['kind'] === 'RowsLayout' ? 'collapse' : 'collapsed'] = isCollapsed
+  }
+
+  moveRow(index: number, to: number): void {
+    const [{ row, layout }, other] = [this.#title(index), this.#title(to)]
+    if (other.layout !== layout) throw cannotEdit('rows within other rows or tabs can only move among each other')
+    const children = childrenOf(layout)
+    const at = children.indexOf(other.row)
+    const order = rowsAmong(children)
+    children.splice(children.indexOf(row), 1)
+    children.splice(at, 0, row)
+    if (order.length === 0) return
+    for (const [y, one] of order.toSpliced(order.indexOf(row), 1).toSpliced(order.indexOf(other.row), 0, row).entries())
+      specOf(one)['y'] = y
+    this.#stackRows()
+  }
+
+  removeRow(index: number, keepsPanels: boolean): void {
+    const { row, layout } = this.#title(index)
+    if (partsOf(recordOf(specOf(row)['layout'])).some(isTitle)) throw cannotEdit('this row contains other rows or tabs. Delete those first')
+    const panels = compacted(panelsAmong(this.#gridOfRow(index)?.items))
+    const above = this.#gridOfRow(index - 1)
+    if (keepsPanels && panels.length > 0 && above === null) {
+      if (layout['kind'] === 'TabsLayout') throw cannotEdit('this row is a tab in Grafana, and there is no row above it for its panels')
+      return void Object.assign(specOf(row), { hideHeader: true, collapse: false })
+    }
+    const top = bottomOf(panelsAmong(above?.items).map(({ place }) => place))
+    for (const { item, place } of panels) {
+      if (keepsPanels) this.move(`elements/${nameIn(item)}`, index - 1, [place[0], top + place[1], place[2], place[3]])
+      else this.remove(`elements/${nameIn(item)}`)
+    }
+    removeWhere(childrenOf(layout), (one) => one === row)
+    // A layout without rows could not take a new panel
+    if (childrenOf(layout).length === 0) Object.assign(layout, { kind: 'GridLayout', spec: { items: [] } })
   }
 
   setVariable(name: string, text: string): Mutable {
@@ -135,6 +205,19 @@ export class ResourceFormat implements Format {
     removeWhere(listAt(this.#root, 'variables'), (one) => specOf(one)['name'] === name)
   }
 
+  #title(row: number): Title {
+    const title = partsOf(recordOf(this.#root['layout'])).filter(isTitle)[row - 1]
+    if (title === undefined) throw noRow(row)
+    return title
+  }
+
+  #gridOfRow(row: number): Grid | null {
+    const parts = partsOf(recordOf(this.#root['layout']))
+    const starts = [0, ...parts.flatMap((part, i) => (isTitle(part) ? [i + 1] : []))]
+    const part = parts[starts[row] ?? -1]
+    return part !== undefined && isGrid(part) ? part : null
+  }
+
   #locate(path: string): Readonly<{ element: Mutable; grid: Grid; item: Mutable }> {
     const elements = mutable(this.#root['elements'])
     for (const grid of gridsOf(recordOf(this.#root['layout']))) {
@@ -145,9 +228,14 @@ export class ResourceFormat implements Format {
     throw noPanel(path)
   }
 
-  /** Gives new places to the panels of a grid. Rows among the items of a grid move down if the panels above them need the room. */
+  /** Gives new places to the panels of a grid. */
   #arrange(grid: Grid, arranged: (panels: readonly Placed[]) => readonly Placed[]): void {
     for (const { item, place } of arranged(panelsAmong(grid.items))) Object.assign(specOf(item), positionOf(place))
+    this.#stackRows()
+  }
+
+  /** Rows among the items of a grid move down if the panels above them need the room. */
+  #stackRows(): void {
     const heightOf = (items: unknown): number => bottomOf(panelsAmong(items).map(({ place }) => place))
     for (const { items } of gridsOf(recordOf(this.#root['layout']))) {
       let top = heightOf(items)
@@ -176,58 +264,3 @@ const panelsAmong = (items: unknown): readonly Placed[] =>
   listOf(items)
     .filter((item) => nameIn(item) !== '')
     .map((item) => ({ item, place: placeOf(item) }))
-
-const dataQuery = (): Mutable => ({ kind: 'DataQuery', group: 'prometheus', version: 'v0', spec: {} })
-
-class ResourcePanel implements EditablePanel {
-  readonly json: Mutable
-
-  constructor(json: Mutable) {
-    this.json = json
-  }
-
-  get type(): string {
-    const { group, kind } = recordOf(specOf(this.json)['vizConfig'])
-    return textOf(group ?? kind)
-  }
-
-  /** The first versions of the format have the type in `kind`. */
-  set type(type: string) {
-    const config = objectAt(this.json, 'spec', 'vizConfig')
-    config['group' in config ? 'group' : 'kind'] = type
-  }
-
-  get queries(): EditablePanel['queries'] {
-    const queries = listOf(specOf(specOf(this.json)['data'])['queries']).map(specOf)
-    return queries.map(({ refId, query }) => ({ ref: textOf(refId), spec: specOf(query) }))
-  }
-
-  setTitle(title: string): void {
-    objectAt(this.json, 'spec')['title'] = title
-  }
-
-  setUnit(unit: string): void {
-    this.fieldDefaults()['unit'] = unit || undefined
-  }
-
-  fieldDefaults(): Mutable {
-    return objectAt(this.json, 'spec', 'vizConfig', 'spec', 'fieldConfig', 'defaults')
-  }
-
-  options(): Mutable {
-    return objectAt(this.json, 'spec', 'vizConfig', 'spec', 'options')
-  }
-
-  addQuery(ref: string): void {
-    const query = { ...dataQuery(), ...structuredClone(recordOf(specOf(this.#queries.at(-1))['query'])), spec: { expr: '' } }
-    this.#queries.push({ kind: 'PanelQuery', spec: { refId: ref, hidden: false, query } })
-  }
-
-  removeQuery(index: number): void {
-    this.#queries.splice(index, 1)
-  }
-
-  get #queries(): unknown[] {
-    return listAt(objectAt(this.json, 'spec', 'data', 'spec'), 'queries')
-  }
-}

@@ -6,6 +6,7 @@ import { Button } from '../design/button.tsx'
 import { Problem } from '../design/notice.tsx'
 import { useAnnotations } from './annotations.ts'
 import { arranged, type Placed, type Section } from './arrange.ts'
+import { RowToolsSlot } from './editor-slots.ts'
 import { usePageMarks } from './page-marks.ts'
 import { Panel } from './panels/panel.tsx'
 import type { Shown } from './queries.ts'
@@ -70,7 +71,7 @@ export function Panels({ dashboard, scope, isMarked, hasMarks, shown, time, view
     view: isSolo || toolsOf !== null ? null : (key: string) => set({ viewPanel: key === '' ? null : key }),
   }
   return (
-    <div ref={place} class="panels">
+    <div ref={place} class="panels" data-rows>
       {gaps.length > 0 && <p class="notice name">Warning: graphs may lack alerts and restarts: {gaps[0]}</p>}
       {annotations.map(({ annotation: { name }, problem }) => problem !== '' && <Problem key={name} text={`Marks ${name}: ${problem}`} />)}
       {widthPx > 0 &&
@@ -132,8 +133,9 @@ function Row({
           </Button>
         </h2>
       )}
+      {hasTitle && <RowToolsSlot row={index} />}
       {isOpen && panels.length > 0 && (
-        <div class="tiles" style={{ '--lines': String(height) }}>
+        <div class="tiles" data-grid style={{ '--lines': String(height) }}>
           {children(isOpen)}
         </div>
       )}

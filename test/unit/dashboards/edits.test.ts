@@ -172,6 +172,66 @@ describe.each(
     expect(() => move('a', 3, [0, 0, 6, 4])).toThrow('it has no row 3')
   })
 
+  it('adds, renames, collapses, moves and deletes rows', () => {
+    const rows = (...edits) => {
+      const { sections } = arranged(opened(edit(text, ...edits)).panels, {})
+      return sections.map(
+        ({ row, panels }) => `${row?.title ?? ''}${row?.isCollapsed ? '+' : ''}: ${panels.map(({ panel }) => panel.title).join('')}`,
+      )
+    }
+    const [open, close] = [false, true].map((isCollapsed) => (row) => ({ kind: 'row', row, isCollapsed }))
+    const third = { kind: 'addRow', title: 'third' }
+    const into = (row) => ({ kind: 'add', title: 'd', type: 'stat', unit: '', exprs: [], into: { row, place: [0, 8, 12, 8] } })
+    expect(changedLines(text, edit(text, { kind: 'row', row: 2, title: 'new' }))).toEqual([expect.stringContaining('"new"')])
+    expect(rows(open(2), close(1))).toEqual(['first+: ab', 'second: c'])
+    expect(rows(close(2), third, into(3), into(2), into(1))).toEqual(['first: abd', 'second+: cd', 'third: d'])
+    expect(rows(close(2), third, { kind: 'moveRow', row: 3, to: 1 })).toEqual(['third: ', 'first: ab', 'second+: c'])
+    expect(rows(close(2), { kind: 'moveRow', row: 1, to: 2 })).toEqual(['second+: c', 'first: ab'])
+    expect(rows(open(2), { kind: 'removeRow', row: 1, keepsPanels: false })).toEqual(['second: c'])
+    expect(rows(open(2), { kind: 'removeRow', row: 1, keepsPanels: true })).toEqual([': ab', 'second: c'])
+    expect(rows(close(1), { kind: 'removeRow', row: 2, keepsPanels: true })).toEqual(['first+: abc'])
+    expect(drawn(edit(text, { kind: 'removeRow', row: 2, keepsPanels: true }))).toEqual(['a 0,0,12,8; b 12,0,12,8; c 0,8,12,8'])
+    expect(edit(text, close(1), { kind: 'moveRow', row: 1, to: 2 }, open(1)).match(/kept/g)).toHaveLength(3)
+    expect(edit(text, { kind: 'removeRow', row: 1, keepsPanels: false }).match(/kept/g)).toHaveLength(1)
+    for (const row of [0, 3])
+      for (const one of [
+        { kind: 'row', title: 'x' },
+        { kind: 'moveRow', to: 1 },
+        { kind: 'removeRow', keepsPanels: false },
+      ])
+        expect(() => edit(text, { ...one, row })).toThrow(`it has no row ${row}`)
+  })
+
+  it('sets what the viewer needs for styles, legends, colours, mappings, columns and texts', () => {
+    const legend = { legendMode: 'table', legendPlacement: 'right', legendReducers: ['max'] }
+    const mappings = [{ kind: 'range', match: '', from: 1, to: null, text: 'Up', color: 'green' }]
+    expect(
+      first({ kind: 'panel', style: 'bars', decimals: 2, mappings, ...legend }, { kind: 'seriesColor', name: 'x', color: 'red' }),
+    ).toMatchObject({
+      field: { drawStyle: 'bars', fillOpacity: 100, decimals: 2, mappings },
+      options: { legend: { isShown: true, mode: 'table', placement: 'right', calcs: ['max'] } },
+      overrides: [{ matcher: 'byName', match: ['x'], field: { colorMode: 'fixed', color: 'red' } }],
+    })
+    expect(first({ kind: 'panel', legendMode: 'hidden' }).options.legend.isShown).toBe(false)
+    expect(first({ kind: 'panel', type: 'heatmap', legendMode: 'hidden' }).options.legend.isShown).toBe(false)
+    expect(first({ kind: 'panel', type: 'stat', reducer: 'max', coloring: 'background' }).options).toMatchObject({
+      calcs: ['max'],
+      colorMode: 'background',
+    })
+    expect(first({ kind: 'panel', type: 'text', content: '# Hi' })).toMatchObject({
+      kind: 'text',
+      options: { content: '# Hi', mode: 'markdown' },
+    })
+    const columns = [
+      { kind: 'column', name: 'Time', isHidden: true },
+      { kind: 'column', name: 'Value', title: 'Up' },
+    ]
+    expect(first({ kind: 'panel', type: 'table' }, ...columns, { kind: 'panel', isMerged: true }).transformations).toMatchObject([
+      { id: 'merge' },
+      { id: 'organize', options: { excludeByName: { Time: true }, renameByName: { Value: 'Up' } } },
+    ])
+  })
+
   it('adds, changes and removes a variable', () => {
     const variable = { kind: 'variable', name: 'job', query: 'label_values(job)', isMulti: true }
     const added = edit(text, variable)
@@ -196,6 +256,41 @@ it('moves a panel into an automatic layout and out of it', () => {
   const moved = edit(text, { ...move, row: 2 })
   expect(drawn(moved)).toEqual(['', 'a 0,0,24,9'])
   expect(JSON.parse(edit(moved, { ...move, row: 1 }))).toEqual(JSON.parse(text))
+})
+
+it('gives a grid its first row, and takes it away again', () => {
+  const text = JSON.stringify(withLayout('GridLayout', { items: [item('a', 0)] }))
+  const added = edit(text, { kind: 'addRow', title: 'new' })
+  expect(JSON.parse(added).spec.layout.spec.rows).toEqual([
+    { kind: 'RowsLayoutRow', spec: { title: '', collapse: false, hideHeader: true, layout: JSON.parse(text).spec.layout } },
+    { kind: 'RowsLayoutRow', spec: { title: 'new', collapse: false, layout: { kind: 'GridLayout', spec: { items: [] } } } },
+  ])
+  expect(drawn(edit(added, { kind: 'removeRow', row: 1, keepsPanels: true }))).toEqual(['a 0,0,12,8'])
+})
+
+it('stores the panels of a collapsed row inside it, where they take no room', () => {
+  const collapsed = edit(JSON.stringify(classic), { kind: 'row', row: 1, isCollapsed: true })
+  expect(JSON.parse(collapsed).panels).toEqual([
+    row('first', 0, { collapsed: true, panels: classic.panels.slice(1, 3) }),
+    row('second', 1, { collapsed: true, panels: [panel('c', 0, 10)] }),
+  ])
+  expect(JSON.parse(edit(collapsed, { kind: 'row', row: 1, isCollapsed: false })).panels).toEqual(
+    classic.panels.with(0, row('first', 0, { collapsed: false, panels: [] })),
+  )
+})
+
+it('refuses to collapse a tab', () => {
+  const text = JSON.stringify(withLayout('TabsLayout', { tabs: [rowOf('first', item('a', 0))] }))
+  expect(() => edit(text, { kind: 'row', row: 1, isCollapsed: true })).toThrow('this row is a tab in Grafana')
+})
+
+it.each([
+  ['v2beta1', { kind: 'merge', spec: { id: 'merge', options: {} } }],
+  ['v2', { kind: 'Transformation', group: 'merge', spec: { options: {} } }],
+])('writes a transformation as %s has it', (version, expected) => {
+  const text = JSON.stringify({ apiVersion: `dashboard.grafana.app/${version}`, ...resource })
+  const { spec } = JSON.parse(edit(text, { kind: 'panel', path: 'elements/a', isMerged: true }))
+  expect(spec.elements.a.spec.data.spec.transformations).toEqual([expected])
 })
 
 it('keeps the spelling of panels whose order changes', () => {

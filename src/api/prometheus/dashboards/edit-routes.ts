@@ -1,10 +1,19 @@
 // Editing dashboards: previews of edits, saving and deleting, and earlier versions. A request with a scope reaches only the dashboards
 // of its tenants, and not the shared ones.
-import type { DashboardChange, DashboardEdit, DraftData, DraftRequest, VersionData } from '../../../../protocols/http/dashboard-edits.ts'
+import {
+  colorings,
+  graphStyles,
+  legendModes,
+  type DashboardChange,
+  type DashboardEdit,
+  type DraftData,
+  type DraftRequest,
+  type VersionData,
+} from '../../../../protocols/http/dashboard-edits.ts'
 import type { Place } from '../../../../protocols/http/dashboard-grid.ts'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { limits } from '../../../base/limits.ts'
-import { count, fail, flag, list, object, text, withDefault, type Shape } from '../../../base/shape.ts'
+import { count, fail, flag, list, object, text, textOf, withDefault, type Shape } from '../../../base/shape.ts'
 import { parsingCosts } from '../../../base/memory/text-cost.ts'
 import { failure, success, type ApiResponse } from '../../edge/envelope.ts'
 import { badRequest } from '../../edge/form.ts'
@@ -31,6 +40,8 @@ type Edge = EdgeOf<Readonly<{ dashboards: Readonly<{ editing: (() => Promise<Das
 /** A dashboard's text as a JSON string, and an edit of the same size. */
 const draftBytesMax = 4 * limits.dashboardBytesMax
 const editsMax = 100
+/** Of the thresholds or value mappings of one panel. */
+const entriesMax = 1_000
 
 export function dashboardEditRoutes({ backend }: Edge): Route[] {
   const route = (
@@ -98,21 +109,47 @@ const optional = <T>(shape: Shape<T>): Shape<T | undefined> => withDefault<T | u
 const numberOrNull: Shape<number | null> = (value, at) =>
   value === null || Number.isFinite(value) ? (value as number | null) : fail(at, 'not a number')
 const threshold = object({ color: text, value: numberOrNull })
+const oneOf = (names: readonly string[]): Shape<string> => textOf((name) => names.includes(name), `one of ${names.join(', ')}`)
+const mapping = object({
+  kind: oneOf(['value', 'range', 'regex', 'special']),
+  match: text,
+  from: numberOrNull,
+  to: numberOrNull,
+  text,
+  color: text,
+})
+const decimals: Shape<number | null> = (value, at) =>
+  value === null || count(value, at) <= 20 ? (value as number | null) : fail(at, 'more than 20')
 const place: Shape<Place> = (value, at) => (list(count)(value, at).length === 4 ? (value as Place) : fail(at, 'not four numbers'))
 
 const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
   dashboard: object({ title: optional(text), uid: optional(text), tags: optional(list(text)) }),
-  add: object({ title: text, type: text, unit: text, exprs: atMost(editsMax, text) }),
+  add: object({ title: text, type: text, unit: text, exprs: atMost(editsMax, text), into: optional(object({ row: count, place })) }),
   panel: object({
     path: text,
     title: optional(text),
+    description: optional(text),
     type: optional(text),
+    content: optional(text),
     unit: optional(text),
-    thresholds: optional(list(threshold)),
-    stacking: optional(text),
+    decimals: optional(decimals),
     min: optional(numberOrNull),
     max: optional(numberOrNull),
+    reducer: optional(text),
+    style: optional(oneOf(graphStyles)),
+    stacking: optional(text),
+    legendMode: optional(oneOf(legendModes)),
+    legendPlacement: optional(oneOf(['bottom', 'right'])),
+    legendReducers: optional(atMost(editsMax, text)),
+    colorScheme: optional(text),
+    coloring: optional(oneOf(colorings)),
+    thresholds: optional(atMost(entriesMax, threshold)),
+    mappings: optional(atMost(entriesMax, mapping)),
+    queryFormat: optional(oneOf(['table'])),
+    isMerged: optional(flag),
   }),
+  seriesColor: object({ path: text, name: text, color: text }),
+  column: object({ path: text, name: text, title: optional(text), isHidden: optional(flag) }),
   query: object({ path: text, index: count, expr: optional(text), legend: optional(text) }),
   removeQuery: object({ path: text, index: count }),
   json: object({ path: text, json: text }),
@@ -120,6 +157,10 @@ const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
   move: object({ path: text, row: count, place }),
   duplicate: object({ path: text }),
   remove: object({ path: text }),
+  addRow: object({ title: text }),
+  row: object({ row: count, title: optional(text), isCollapsed: optional(flag) }),
+  moveRow: object({ row: count, to: count }),
+  removeRow: object({ row: count, keepsPanels: flag }),
   variable: object({ name: text, query: text, isMulti: flag }),
   removeVariable: object({ name: text }),
 }

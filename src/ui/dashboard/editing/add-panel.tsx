@@ -7,7 +7,9 @@ import { useApi } from '../../server/load.ts'
 import { Choice } from '../../design/choices.tsx'
 import { remember, remembered } from '../../browser/remembered.ts'
 import { useUnit } from '../../graphs/use-unit.ts'
-import { FormDialog, KindField, TitleInput } from './fields.tsx'
+import { FormDialog, TitleInput } from './form-dialog.tsx'
+import { newDashboardTitle } from './titles.ts'
+import { KindChoice } from './kind-choice.tsx'
 import { dashboardLink, drafted, save, saveAsNew, sourceOf } from './requests.ts'
 import { firstTenant, TenantChoice } from '../../parts/tenant-choice.tsx'
 import { useForm } from '../../browser/drafts.ts'
@@ -24,7 +26,7 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
   const [{ chosen, tenant, dashboardTitle, title, type }, change, discard] = useForm(`add panel ${exprs.join()}`, {
     chosen: remembered('dashboard'),
     tenant: firstTenant('edit'),
-    dashboardTitle: '',
+    dashboardTitle: newDashboardTitle,
     title: exprs[0]!.trim().replace(/\s+/g, ' ').slice(0, 80),
     type: 'timeseries',
   })
@@ -40,7 +42,7 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
   }
   if (savedUid !== '')
     return (
-      <FormDialog title="Add to dashboard" action="Open the dashboard" act={async () => goTo(dashboardLink(savedUid))} close={close}>
+      <FormDialog title="Add to dashboard" action="Open the dashboard" act={async () => goTo(dashboardLink(savedUid))} close={close} isDone>
         <p role="status">The panel is saved.</p>
       </FormDialog>
     )
@@ -55,7 +57,7 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
       {uid === '' && <TitleInput label="Title of the dashboard" value={dashboardTitle} set={(next) => change({ dashboardTitle: next })} />}
       {uid === '' && <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />}
       <TitleInput label="Title of the panel" value={title} set={(next) => change({ title: next })} />
-      <KindField type={type} set={(next) => change({ type: next })} />
+      <KindChoice needsQueries type={type} set={(next) => change({ type: next })} />
     </FormDialog>
   )
 }

@@ -3,7 +3,8 @@ import { useState } from 'preact/hooks'
 import { tenantUid, type DashboardData } from '../../../../protocols/http/dashboards.ts'
 import { goTo } from '../../navigation/address.ts'
 import { Problem } from '../../design/notice.tsx'
-import { FormDialog, TitleInput } from './fields.tsx'
+import { FormDialog, TitleInput } from './form-dialog.tsx'
+import { newDashboardTitle } from './titles.ts'
 import { fileText } from './file-text.ts'
 import { dashboardLink, drafted, failureKind, messageOf, save, saveAsNew, sourceOf } from './requests.ts'
 import { firstTenant, TenantChoice } from '../../parts/tenant-choice.tsx'
@@ -12,7 +13,7 @@ import { useForm } from '../../browser/drafts.ts'
 type Closable = Readonly<{ close: () => void }>
 
 export function NewDashboard({ close }: Closable) {
-  const [{ title, tenant }, change, discard] = useForm('new dashboard', { title: '', tenant: firstTenant('edit') })
+  const [{ title, tenant }, change, discard] = useForm('new dashboard', { title: newDashboardTitle, tenant: firstTenant('edit') })
   const act = async (): Promise<void> => goTo(`${dashboardLink(await saveAsNew(tenant, '', title.trim()))}&edit=1`)
   return (
     <FormDialog title="New dashboard" action="Create" act={act} close={close} discard={discard}>
@@ -67,12 +68,12 @@ export function ImportDashboard({ close }: Closable) {
     <FormDialog title="Import a dashboard" action={isTaken ? 'Import as a copy' : 'Import'} act={act} close={close} discard={discard}>
       <label>
         File
-        <input type="file" class="wide" accept=".json,application/json" onChange={(event) => load(event.currentTarget.files?.[0])} />
+        <input type="file" accept=".json,application/json" onChange={(event) => load(event.currentTarget.files?.[0])} />
       </label>
       <Problem text={fileProblem} />
       <label>
         JSON, as Grafana exports it
-        <textarea class="json" required spellcheck={false} value={text} onInput={(event) => show(event.currentTarget.value)} />
+        <textarea required spellcheck={false} value={text} onInput={(event) => show(event.currentTarget.value)} />
       </label>
       <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />
     </FormDialog>

@@ -8,11 +8,12 @@ import { drafted, messageOf, sourceOf } from './requests.ts'
 const typingPauseMs = 300
 const undoStepsMax = 50
 
-/** Edits after which a path may name another panel. */
-const changesPaths = ({ kind }: DashboardEdit): boolean => kind === 'duplicate' || kind === 'remove' || kind === 'move'
+/** Edits after which a path may name another panel, or a number another row. */
+const changesPaths = (edit: DashboardEdit): boolean =>
+  ['duplicate', 'remove', 'move', 'moveRow', 'removeRow'].includes(edit.kind) || (edit.kind === 'add' && edit.into !== undefined)
 /** Equal for edits that set the same value. */
 const targetOf = (edit: DashboardEdit): string =>
-  JSON.stringify(Object.entries(edit).map(([key, value]) => (['kind', 'path', 'index', 'name'].includes(key) ? value : key)))
+  JSON.stringify(Object.entries(edit).map(([key, value]) => (['kind', 'path', 'index', 'name', 'row'].includes(key) ? value : key)))
 
 export class Draft {
   /** Null until the dashboard is loaded. Its `panel` is the selected one. */
@@ -82,6 +83,13 @@ export class Draft {
     this.#flush()
   }
 
+  /** Applies, as one step, edits that depend on the result of all earlier ones. */
+  derive(editsOf: (data: DraftData) => readonly DashboardEdit[]): void {
+    if (this.#arePathsChanging) return
+    this.#flush()
+    this.#enqueue(() => this.#send(editsOf(this.data!)))
+  }
+
   select(path: string): void {
     this.#flush()
     this.#enqueue(() => drafted(this.data!.text, [], path))
@@ -116,18 +124,19 @@ export class Draft {
   #flush(): void {
     const edits = this.#typed
     this.#typed = []
-    if (edits.length === 0) return
-    this.#enqueue(async () => {
-      try {
-        return await this.#undoable(drafted(this.data!.text, edits, this.data!.panel?.path))
-      } catch (thrown) {
-        // The fields still show these edits, so the next edit or a save sends them again
-        if (isPassing(thrown)) this.#typed = [...edits.filter((edit) => !changesPaths(edit)), ...this.#typed]
-        throw thrown
-      } finally {
-        if (edits.some(changesPaths)) this.#arePathsChanging = false
-      }
-    })
+    if (edits.length > 0) this.#enqueue(() => this.#send(edits))
+  }
+
+  async #send(edits: readonly DashboardEdit[]): Promise<DraftData> {
+    try {
+      return await this.#undoable(drafted(this.data!.text, edits, this.data!.panel?.path))
+    } catch (thrown) {
+      // The fields still show these edits, so the next edit or a save sends them again
+      if (isPassing(thrown)) this.#typed = [...edits.filter((edit) => !changesPaths(edit)), ...this.#typed]
+      throw thrown
+    } finally {
+      if (edits.some(changesPaths)) this.#arePathsChanging = false
+    }
   }
 
   async #undoable(request: Promise<DraftData>): Promise<DraftData> {

@@ -1,22 +1,28 @@
 // Shows the draft of a dashboard, with buttons on its panels, a sheet for settings beside it, and a bar for saving.
+import { Plus, Rows3, Settings, Undo2 } from 'lucide'
 import type { ComponentChildren } from 'preact'
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { DraftData } from '../../../../protocols/http/dashboard-edits.ts'
-import { goTo } from '../../navigation/address.ts'
-import { download } from '../../browser/download.ts'
+import { freePlace } from '../../../../protocols/http/dashboard-grid.ts'
+import { splitTenantUid } from '../../../../protocols/http/dashboards.ts'
 import { Button } from '../../design/button.tsx'
 import { Problem } from '../../design/notice.tsx'
+import { goTo } from '../../navigation/address.ts'
+import { useLater } from '../../navigation/later.ts'
 import { Sure } from '../../parts/sure.tsx'
-import { arranged } from '../arrange.ts'
+import { arranged, type Section } from '../arrange.ts'
+import { EditorSlots, type PanelResult } from '../editor-slots.ts'
 import type { ToolsOf } from '../grid.tsx'
 import { Dashboard } from '../view.tsx'
-import { DashboardSettings, Versions } from './dashboard-sheet.tsx'
 import { Draft } from './draft.ts'
-import { JsonField } from './fields.tsx'
-import { PanelJson, PanelSettings } from './panel-sheet.tsx'
-import { dashboardLink, drafted, failureKind, messageOf, remove, save, saveAsNew, sourceOf } from './requests.ts'
+import styles from './editor-tools.module.css'
+import { dashboardLink, drafted, failureKind, messageOf, save, saveAsNew, sourceOf } from './requests.ts'
+import { RowTools, titledRows } from './row-tools.tsx'
+import { newPanelTitle } from './titles.ts'
 import { PanelTools } from './tools.tsx'
-import { splitTenantUid } from '../../../../protocols/http/dashboards.ts'
+
+/** What the sheet shows: the selected panel, the dashboard, or the row with this number. */
+type Subject = 'panel' | 'dashboard' | number | null
 
 type Props = Readonly<{ uid: string; parameters: URLSearchParams; close: () => void }>
 
@@ -34,14 +40,31 @@ function useDraft(uid: string): Draft {
 
 export function Editor({ uid, parameters, close }: Props) {
   const draft = useDraft(uid)
-  const [sheet, setSheet] = useState<'panel' | 'dashboard' | null>(null)
+  const [sheet, setSheet] = useState<Subject>(null)
+  const [result, report] = useState<PanelResult | null>(null)
   const { data } = draft
   // Selecting a panel must not draw the dashboard again
   const dashboard = useMemo(() => data?.dashboard, [data?.version])
+  const sections = useMemo(() => arranged(dashboard?.panels ?? [], {}).sections, [dashboard])
+  const PanelSheet = useLater(data !== null, async () => (await import('./panel-sheet.tsx')).PanelSheet)
+  const DashboardSheet = useLater(sheet === 'dashboard', async () => (await import('./dashboard-sheet.tsx')).DashboardSheet)
+  const RowSheet = useLater(typeof sheet === 'number', async () => (await import('./row-sheet.tsx')).RowSheet)
   if (data === null || dashboard === undefined) return <Problem text={draft.problem} waits />
-  const addPanel = (): void => {
-    draft.apply({ kind: 'add', title: 'New panel', type: 'timeseries', unit: '', exprs: [''] })
-    void draft.settled().then(() => setSheet('panel'))
+  const rows = titledRows(sections)
+  const addPanel = (section?: Section): void => {
+    const into = section && { row: section.index, place: freePlace(section.panels.map(({ place }) => place)) }
+    draft.apply({ kind: 'add', title: newPanelTitle, type: 'timeseries', unit: '', exprs: [''], into })
+    void draft.settled().then((isAdded) => isAdded && setSheet('panel'))
+  }
+  const addRow = (): void => {
+    draft.apply({ kind: 'addRow', title: `Row ${rows.length + 1}` })
+    void draft.settled().then((isAdded) => isAdded && setSheet(draft.data!.dashboard.panels.filter(({ kind }) => kind === 'row').length))
+  }
+  const rowToolsOf = (row: number): ComponentChildren => {
+    const section = rows.find(({ index }) => index === row)
+    return (
+      section && <RowTools section={section} isSelected={sheet === row} addPanel={() => addPanel(section)} edit={() => setSheet(row)} />
+    )
   }
   const toolsOf: ToolsOf = (placed, section) => {
     const { path } = placed.panel
@@ -62,20 +85,33 @@ export function Editor({ uid, parameters, close }: Props) {
   }
   const bar = (
     <SaveBar uid={uid} draft={draft} close={close}>
-      <Button onClick={addPanel}>Add a panel</Button>
-      <Button aria-pressed={sheet === 'dashboard'} onClick={() => setSheet(sheet === 'dashboard' ? null : 'dashboard')}>
-        Settings
+      <Button icon={Plus} label="Add a panel" onClick={() => addPanel()}>
+        <span class={styles.word}>Add a panel</span>
       </Button>
-      <Button disabled={!draft.canUndo} onClick={() => draft.undo()}>
-        Undo
+      <Button icon={Rows3} label="Add a row" onClick={addRow}>
+        <span class={styles.word}>Add a row</span>
       </Button>
+      <Button
+        icon={Settings}
+        label="Settings"
+        aria-pressed={sheet === 'dashboard'}
+        onClick={() => setSheet(sheet === 'dashboard' ? null : 'dashboard')}
+      >
+        <span class={styles.word}>Settings</span>
+      </Button>
+      <Button kind="plain" icon={Undo2} label="Undo" disabled={!draft.canUndo} onClick={() => draft.undo()} />
     </SaveBar>
   )
+  const selectedPath = sheet === 'panel' ? (data.panel?.path ?? '') : ''
+  const common = { draft, data, close: () => setSheet(null) }
   return (
     <>
-      <Dashboard dashboard={dashboard} parameters={parameters} editor={{ bar, toolsOf }} />
-      {sheet === 'panel' && <PanelSheet key={data.panel?.path} draft={draft} data={data} close={() => setSheet(null)} />}
-      {sheet === 'dashboard' && <DashboardSheet uid={uid} draft={draft} data={data} close={() => setSheet(null)} />}
+      <EditorSlots.Provider value={{ rowToolsOf, selectedPath, report }}>
+        <Dashboard dashboard={dashboard} parameters={parameters} editor={{ bar, toolsOf }} />
+      </EditorSlots.Provider>
+      {sheet === 'panel' && PanelSheet !== null && <PanelSheet key={selectedPath} sections={sections} result={result} {...common} />}
+      {sheet === 'dashboard' && DashboardSheet !== null && <DashboardSheet uid={uid} {...common} />}
+      {typeof sheet === 'number' && RowSheet !== null && <RowSheet row={sheet} rows={rows} select={setSheet} {...common} />}
     </>
   )
 }
@@ -89,7 +125,7 @@ function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> &
     setSaving(true)
     try {
       // Invalid text is only in its field, so saving the draft would drop it
-      const invalid = document.querySelector<HTMLElement>('.sheet .json[aria-invalid="true"]')
+      const invalid = document.querySelector<HTMLElement>('[data-sheet] textarea[aria-invalid="true"]')
       invalid?.focus()
       if (invalid !== null) throw new Error('cannot save the dashboard: correct the JSON, or close the settings to discard it')
       if (!(await draft.settled())) return
@@ -118,18 +154,18 @@ function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> &
   const cancel = (): void => (draft.discard(), close())
   return (
     <>
-      <div class="bar edit-bar">
+      <div class={styles.bar} role="group" aria-label="Editing" data-undimmed>
         {children}
-        <span class="links push">
-          <Button onClick={() => (draft.isChanged ? setCancelling(true) : cancel())}>Cancel</Button>
-          <Button kind="primary" disabled={isSaving} onClick={saveMine}>
-            Save
-          </Button>
-        </span>
+        <Button class="push" onClick={() => (draft.isChanged ? setCancelling(true) : cancel())}>
+          Cancel
+        </Button>
+        <Button kind="primary" disabled={isSaving} onClick={saveMine}>
+          Save
+        </Button>
       </div>
       <Problem text={draft.problem || (failure === null ? '' : messageOf(failure))} />
       {failureKind(failure) === 'conflict' && (
-        <p class="bar edit-bar" role="group" aria-label="Conflict">
+        <div class={styles.bar} role="group" aria-label="Conflict" data-undimmed>
           <Button disabled={isSaving} onClick={saveCopy}>
             Save mine as a copy
           </Button>
@@ -137,7 +173,7 @@ function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> &
             Replace theirs
           </Button>
           <Button onClick={() => setCancelling(true)}>Discard mine</Button>
-        </p>
+        </div>
       )}
       {isCancelling && (
         <Sure action="Discard" act={cancel} close={() => setCancelling(false)}>
@@ -145,89 +181,5 @@ function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> &
         </Sure>
       )}
     </>
-  )
-}
-
-type SheetProps = Readonly<{ draft: Draft; data: DraftData; close: () => void }>
-
-function PanelSheet({ draft, data: { dashboard, panel: source }, close }: SheetProps) {
-  const { sections } = arranged(dashboard.panels, {})
-  const placed = sections.flatMap(({ panels }) => panels).find(({ panel }) => panel.path === source?.path)
-  const isGone = source === null || placed === undefined
-  useEffect(() => void (isGone && close()), [isGone])
-  if (isGone) return null
-  const tabs = {
-    Panel: <PanelSettings draft={draft} source={source} panel={placed.panel} place={placed.place} sections={sections} />,
-    JSON: <PanelJson draft={draft} source={source} />,
-  }
-  return <Sheet label="Settings of the panel" tabs={tabs} close={close} />
-}
-
-function DashboardSheet({ uid, draft, data: { dashboard, text }, close }: SheetProps & Readonly<{ uid: string }>) {
-  const [isDeleting, setDeleting] = useState(false)
-  const [problem, setProblem] = useState('')
-  const act = (): void =>
-    void remove(uid, draft.base).then(
-      () => (draft.discard(), goTo('dashboards')),
-      (thrown: unknown) => setProblem(messageOf(thrown)),
-    )
-  const tabs = {
-    Dashboard: (
-      <>
-        <DashboardSettings draft={draft} dashboard={dashboard} />
-        <p class="bar">
-          <Button onClick={() => download(text, 'application/json', `${uid}.json`)}>Download</Button>
-          <Button onClick={() => setDeleting(true)}>Delete the dashboard</Button>
-        </p>
-        <Problem text={problem} />
-        {isDeleting && (
-          <Sure action="Delete" act={act} close={() => setDeleting(false)}>
-            Delete the dashboard {dashboard.title} for everybody?
-          </Sure>
-        )}
-      </>
-    ),
-    Versions: <Versions draft={draft} uid={uid} />,
-    // Browsers remove the carriage returns from the text of a field
-    JSON: (
-      <JsonField
-        label="JSON of the dashboard"
-        value={text}
-        hasFailed={draft.problem !== ''}
-        isBusy={draft.isBusy}
-        set={(json) => draft.replace(text.includes('\r\n') ? json.replace(/\r?\n/g, '\r\n') : json)}
-      />
-    ),
-  }
-  return <Sheet label="Settings of the dashboard" tabs={tabs} close={close} />
-}
-
-/** Takes the focus when it opens, and gives it back when it closes. */
-function Sheet({ label, tabs, close }: Readonly<{ label: string; tabs: Readonly<Record<string, ComponentChildren>>; close: () => void }>) {
-  const names = Object.keys(tabs)
-  const [tab, setTab] = useState(names[0]!)
-  const element = useRef<HTMLElement>(null)
-  useEffect(() => {
-    const before = document.activeElement
-    if (before !== null && element.current?.contains(before) === true) return
-    element.current?.focus()
-    return () => void (before instanceof HTMLElement && before.focus({ preventScroll: true }))
-  }, [])
-  return (
-    <section ref={element} class="sheet form" aria-label={label} tabIndex={-1}>
-      <div class="bar">
-        <span class="tabs">
-          {names.map((name) => (
-            <Button key={name} aria-pressed={name === tab} onClick={() => setTab(name)}>
-              {name}
-            </Button>
-          ))}
-        </span>
-        <Button class="push" aria-label="Close the settings" onClick={close}>
-          ×
-        </Button>
-      </div>
-      <div key={tab}>{tabs[tab]}</div>
-    </section>
   )
 }

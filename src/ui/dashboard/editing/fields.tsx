@@ -1,43 +1,134 @@
-// The inputs of the editor's sheets and dialogs.
+// The inputs of the editor's sheets.
+import type { IconNode } from 'lucide'
 import type { ComponentChildren, ComponentProps } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
-import { Button } from '../../design/button.tsx'
-import { Choice } from '../../design/choices.tsx'
+import { useEffect, useState } from 'preact/hooks'
+import { Choice, Segments } from '../../design/choices.tsx'
 import { Problem } from '../../design/notice.tsx'
+import styles from './editor-fields.module.css'
 import { messageOf } from './requests.ts'
 
-type FieldProps = Readonly<{
+type FieldProps<T = string> = Readonly<{
   label: string
-  value: string
-  /** Whether edits are on their way, so that `value` may be older than what was typed. */
+  value: T
+  /** Whether edits are on their way, so that `value` may be older than what the user has entered. */
   isBusy: boolean
-  set: (text: string) => void
+  set: (value: T) => void
 }>
 
+/** Shows the user's input until the draft has caught up. */
+export function usePending<T>({ value, isBusy, set }: Omit<FieldProps<T>, 'label'>): readonly [T, (value: T) => void] {
+  const [pending, setPending] = useState<Readonly<{ value: T }> | null>(null)
+  useEffect(() => void (isBusy || setPending(null)), [isBusy, pending])
+  return [pending === null ? value : pending.value, (next) => (setPending({ value: next }), set(next))]
+}
+
 /** Shows what the user types until the field has lost the focus and the draft has caught up. */
-function useTyped({ value, isBusy, set }: FieldProps) {
-  const [typed, setTyped] = useState<string | null>(null)
+function useTyped(props: Omit<FieldProps, 'label'>) {
   const [hasFocus, setFocus] = useState(false)
-  useEffect(() => void (isBusy || hasFocus || setTyped(null)), [isBusy, hasFocus])
+  const [value, set] = usePending({ ...props, isBusy: props.isBusy || hasFocus })
   return {
-    value: typed ?? value,
+    value,
     onFocus: () => setFocus(true),
     onBlur: () => setFocus(false),
-    onInput: ({ currentTarget }: Readonly<{ currentTarget: HTMLInputElement | HTMLTextAreaElement }>) => {
-      setTyped(currentTarget.value)
-      set(currentTarget.value)
-    },
+    onInput: ({ currentTarget }: Readonly<{ currentTarget: HTMLInputElement | HTMLTextAreaElement }>) => set(currentTarget.value),
   }
 }
 
-export function TextField(
-  props: FieldProps & Pick<ComponentProps<'input'>, 'placeholder' | 'inputMode'> & Readonly<{ suggestions?: string }>,
-) {
-  const { label, placeholder, inputMode, suggestions } = props
+/** A name and, beside it, its control. @param isGroup for buttons or several controls, which have their own names. */
+export function Setting({ label, isGroup = false, children }: Readonly<{ label: string; isGroup?: boolean; children: ComponentChildren }>) {
+  const content = [<span>{label}</span>, <span>{children}</span>]
+  return isGroup ? (
+    <div class={styles.setting} role="group" aria-label={label} children={content} />
+  ) : (
+    <label class={styles.setting} children={content} />
+  )
+}
+
+type InputProps = Pick<ComponentProps<'input'>, 'placeholder' | 'inputMode' | 'onChange' | 'aria-invalid'>
+
+/** An input whose label is not shown. */
+export function TextInput({ label, value, isBusy, set, ...others }: FieldProps & InputProps) {
+  return <input {...useTyped({ value, isBusy, set })} {...others} aria-label={label} autocomplete="off" />
+}
+
+export const TextField = (props: FieldProps & InputProps) => (
+  <Setting label={props.label}>
+    <TextInput {...props} />
+  </Setting>
+)
+
+export const TextArea = (props: FieldProps) => <textarea class={styles.text} {...useTyped(props)} aria-label={props.label} />
+
+/** Reads `0,5` like `0.5`; NaN for `1,000`, which has two meanings. */
+const numberOf = (text: string): number => (/^\s*-?[1-9]\d{0,2},\d{3}\s*$/.test(text) ? NaN : Number(text.replace(',', '.')))
+
+type NumberProps = FieldProps<number | null> &
+  Readonly<{
+    /** What an empty input means. Without it, a number is required. */
+    placeholder?: string
+    /** Allows only whole numbers from 0 up to this one. */
+    countMax?: number
+  }>
+
+/** Passes on only valid numbers, and says why it has not. */
+export function NumberInput({ value, set, countMax, ...others }: NumberProps) {
+  const [refused, setRefused] = useState('')
+  useEffect(() => setRefused(''), [value])
+  const read = (text: string): void => {
+    const number = text.trim() === '' ? null : numberOf(text)
+    const isValid = number === null || (countMax === undefined ? Number.isFinite(number) : /^\s*\d+\s*$/.test(text) && number <= countMax)
+    setRefused(isValid || text.trim() === '-' ? '' : text)
+    if (isValid && (number !== null || others.placeholder !== undefined)) set(number)
+  }
+  const wanted = countMax === undefined ? 'a plain number, such as 1000 or 0.5' : `a whole number up to ${countMax}`
   return (
-    <label>
-      {label}
-      <input {...useTyped(props)} placeholder={placeholder} inputMode={inputMode} list={suggestions} autocomplete="off" />
+    <>
+      <TextInput {...others} value={String(value ?? '')} set={read} inputMode={countMax === undefined ? 'text' : 'numeric'} />
+      {refused !== '' && <Problem text={`"${refused}" was not applied. Write ${wanted}.`} />}
+    </>
+  )
+}
+
+export const NumberField = (props: NumberProps) => (
+  <Setting label={props.label}>
+    <NumberInput {...props} />
+  </Setting>
+)
+
+type Options<T> = readonly (readonly [value: T, text: string, icon?: IconNode])[]
+
+/** A value that the options lack is offered too, so that it is kept. */
+export function ChoiceField({ options, ...props }: FieldProps & Readonly<{ options: readonly (readonly [string, string])[] }>) {
+  const [value, set] = usePending(props)
+  return (
+    <Setting label={props.label}>
+      <Choice
+        aria-label={props.label}
+        value={value}
+        choose={set}
+        options={options.some(([one]) => one === value) ? options : [...options, value]}
+      />
+    </Setting>
+  )
+}
+
+export function SegmentsField<T extends string>({ options, ...props }: FieldProps<T> & Readonly<{ options: Options<T> }>) {
+  const [value, set] = usePending(props)
+  return (
+    <div class={styles.setting}>
+      <span>{props.label}</span>
+      <Segments label={props.label} value={value} choose={(next) => next === value || set(next)} options={options} />
+    </div>
+  )
+}
+
+/** With children, these are shown in place of the label. */
+export function CheckField(props: FieldProps<boolean> & Readonly<{ isDisabled?: boolean; children?: ComponentChildren }>) {
+  const [isChecked, set] = usePending(props)
+  return (
+    <label class={styles.check}>
+      <input type="checkbox" aria-label={props.label} checked={isChecked} disabled={props.isDisabled} onChange={() => set(!isChecked)} />
+      <span class="name">{props.children ?? props.label}</span>
     </label>
   )
 }
@@ -59,92 +150,14 @@ export function JsonField(props: FieldProps & Readonly<{ hasFailed: boolean }>) 
   }
   return (
     <>
-      <label>
-        {props.label}
-        <textarea
-          class="json"
-          {...useTyped({ ...props, set, isBusy: props.isBusy || isInvalid })}
-          spellcheck={false}
-          aria-invalid={isInvalid}
-        />
-      </label>
+      <textarea
+        class={styles.json}
+        {...useTyped({ ...props, set, isBusy: props.isBusy || isInvalid })}
+        spellcheck={false}
+        aria-label={props.label}
+        aria-invalid={isInvalid}
+      />
       <Problem text={problem} />
     </>
-  )
-}
-
-const kinds = [
-  ['timeseries', 'Graph'],
-  ['stat', 'Number'],
-  ['gauge', 'Gauge'],
-  ['bargauge', 'Bars'],
-  ['table', 'Table'],
-  ['piechart', 'Pie'],
-  ['heatmap', 'Heat map'],
-  ['state-timeline', 'States over time'],
-] as const
-
-export function KindField({ type, set }: Readonly<{ type: string; set: (type: string) => void }>) {
-  return (
-    <label>
-      Kind
-      <Choice value={type} choose={set} options={kinds.some(([known]) => known === type) ? kinds : [...kinds, type]} />
-    </label>
-  )
-}
-
-type DialogProps = Readonly<{
-  title: string
-  /** The button that runs `act`. */
-  action: string
-  act: () => Promise<void>
-  close: () => void
-  /** Drops the input, after the action has succeeded or the user has closed the dialog. */
-  discard?: () => void
-  children: ComponentChildren
-}>
-
-/** A modal form. It stays open and shows the reason if its action fails. */
-export function FormDialog({ title, action, act, close, discard, children }: DialogProps) {
-  const dialog = useRef<HTMLDialogElement>(null)
-  useEffect(() => dialog.current?.showModal(), [])
-  const [problem, setProblem] = useState('')
-  const [isRunning, setRunning] = useState(false)
-  const submit = (event: Event): void => {
-    // The dialog may be inside the form of a query
-    event.stopPropagation()
-    event.preventDefault()
-    if (isRunning) return
-    setRunning(true)
-    act()
-      .then(
-        () => (setProblem(''), discard?.()),
-        (thrown: unknown) => setProblem(messageOf(thrown)),
-      )
-      .finally(() => setRunning(false))
-  }
-  return (
-    <dialog ref={dialog} aria-label={title} onClose={() => (discard?.(), close())}>
-      <form class="form" onSubmit={submit}>
-        <h2 class="first">{title}</h2>
-        {children}
-        <Problem text={problem} />
-        <p class="bar">
-          <button type="submit" class="main" aria-disabled={isRunning}>
-            {action}
-          </button>
-          <Button onClick={() => dialog.current?.close()}>Close</Button>
-        </p>
-      </form>
-    </dialog>
-  )
-}
-
-export function TitleInput({ label, value, set }: Readonly<{ label: string; value: string; set: (text: string) => void }>) {
-  return (
-    <label>
-      {label}
-      <input required pattern=".*\S.*" value={value} onInput={(event) => set(event.currentTarget.value)} />
-    </label>
   )
 }

@@ -1,12 +1,18 @@
 // The buttons on a panel that is being edited. Its handles move and resize it, by dragging or with the arrow keys.
+import { GripVertical, MoveDiagonal2, Pencil } from 'lucide'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { gridColumns, gridHeightMax, type Place } from '../../../../protocols/http/dashboard-grid.ts'
 import { largest, smallest } from '../../graphs/extremes.ts'
 import { Button } from '../../design/button.tsx'
 import type { Placed, Section } from '../arrange.ts'
+import styles from './editor-tools.module.css'
 
 /** As in the style sheet. A line includes its gap. */
 const [linePx, gapPx] = [38, 8]
+/** In narrower windows, the sheet covers the lower half. */
+const sheetBesidePx = 960
+/** Such panels have no room for buttons beside their title. */
+const smallColumnsMax = 5
 
 type Grip = 'Move' | 'Resize'
 const clamp = (value: number, min: number, max: number): number => Math.max(min, Math.min(max, value))
@@ -38,14 +44,19 @@ export function PanelTools({ placed, section, isSelected, edit, move }: Props) {
   const name = placed.panel.title || 'this panel'
   const element = useRef<HTMLSpanElement>(null)
   useEffect(() => {
-    if (isSelected) element.current?.closest('.tile')?.scrollIntoView({ block: innerWidth < 900 ? 'start' : 'nearest' })
+    if (isSelected) element.current?.closest('[data-panel]')?.scrollIntoView({ block: innerWidth < sheetBesidePx ? 'start' : 'nearest' })
   }, [isSelected])
   return (
-    <span ref={element} class={`panel-tools ${isSelected ? 'selected' : ''}`}>
-      <Handle grip="Move" name={name} placed={placed} section={section} move={move} />
-      <Button class="plain edit" aria-label={`Edit ${name}`} title="Edit" onClick={edit}>
-        ✎
-      </Button>
+    <span
+      ref={element}
+      class={styles.tools}
+      data-selected={isSelected || undefined}
+      data-small={placed.place[2] <= smallColumnsMax || undefined}
+    >
+      <span class={styles.buttons}>
+        <Handle grip="Move" name={name} placed={placed} section={section} move={move} />
+        <Button kind="plain" isSmall icon={Pencil} label={`Edit ${name}`} onClick={edit} />
+      </span>
       <Handle grip="Resize" name={name} placed={placed} section={section} move={move} />
     </span>
   )
@@ -67,12 +78,12 @@ type Drop = Readonly<{ place: Place; outline: Place; row?: Readonly<{ index: num
 function dropOf({ pageX, pageY, clientX, clientY, columnPx }: Drag, grip: Grip, from: Place, section: Section): Drop {
   const down = Math.round((clientY + scrollY - pageY) / linePx)
   const place = changed(from, grip, Math.round((clientX + scrollX - pageX) / columnPx), down)
-  const rows = [...document.querySelectorAll<HTMLElement>('.panels > [data-row]')]
+  const rows = [...document.querySelectorAll<HTMLElement>('[data-rows] > [data-row]')]
   const row = rows.findLast((one) => one.getBoundingClientRect().top <= clientY) ?? rows[0]!
   const index = Number(row.dataset['row'])
   if (grip === 'Resize' || index === section.index) return { place, outline: place }
   const [x, , width, height] = place
-  const topPx = row.querySelector('.tiles')?.getBoundingClientRect().top ?? clientY
+  const topPx = row.querySelector('[data-grid]')?.getBoundingClientRect().top ?? clientY
   return {
     place: [x, Math.max(0, Math.floor((clientY - topPx) / linePx)), width, height],
     outline: [x, from[1] + down, width, height],
@@ -103,26 +114,26 @@ function Handle({
 }: Pick<Props, 'placed' | 'section' | 'move'> & Readonly<{ grip: Grip; name: string }>) {
   const { place } = placed
   const [drag, setDrag] = useState<Drag | null>(null)
-  const button = useRef<HTMLButtonElement>(null)
-  const wantsFocus = useRef(false)
+  const focused = useRef<HTMLElement | null>(null)
   // A panel that changes places is moved in the document, which takes the focus away
   useEffect(() => {
-    if (wantsFocus.current && document.activeElement === document.body) button.current?.focus()
-    wantsFocus.current = false
+    if (document.activeElement === document.body) focused.current?.focus()
+    focused.current = null
   }, [place.join()])
   const finish = (wanted: Place): void => void (wanted.join() === place.join() || move(wanted))
   useEdgeScrolling(drag, () => setDrag((now) => now && { ...now }))
   return (
     <>
-      <button
-        ref={button}
-        type="button"
-        class={`plain ${grip.toLowerCase()}`}
+      <Button
+        kind="plain"
+        isSmall
+        icon={grip === 'Move' ? GripVertical : MoveDiagonal2}
+        class={grip === 'Move' ? styles.move : styles.resize}
         aria-label={`${grip} ${name}`}
         title={`${grip} ${name}: drag, or use the arrow keys`}
         onPointerDown={({ pageX, pageY, clientX, clientY, pointerId, currentTarget }) => {
           currentTarget.setPointerCapture(pointerId)
-          setDrag({ pageX, pageY, clientX, clientY, columnPx: (currentTarget.closest('.tiles')!.clientWidth + gapPx) / gridColumns })
+          setDrag({ pageX, pageY, clientX, clientY, columnPx: (currentTarget.closest('[data-grid]')!.clientWidth + gapPx) / gridColumns })
         }}
         onPointerMove={({ clientX, clientY }) => drag !== null && setDrag({ ...drag, clientX, clientY })}
         onPointerUp={({ clientX, clientY }) => {
@@ -136,12 +147,10 @@ function Handle({
           const [right, down] = arrows[event.key] ?? [0, 0]
           if (right === 0 && down === 0) return
           event.preventDefault()
-          wantsFocus.current = true
+          focused.current = event.currentTarget
           finish(changed(place, grip, right, grip === 'Move' && down !== 0 ? linesToNeighbour(placed, section, down) : down))
         }}
-      >
-        {grip === 'Move' ? '✥' : '◢'}
-      </button>
+      />
       {drag !== null && <Outline from={place} columnPx={drag.columnPx} drop={dropOf(drag, grip, place, section)} />}
     </>
   )
@@ -157,7 +166,7 @@ function Outline({ from, columnPx, drop: { outline, row } }: Readonly<{ from: Pl
     height: `${height * linePx - gapPx}px`,
   }
   return (
-    <i class="outline" style={style}>
+    <i class={styles.outline} style={style}>
       {row !== undefined && <b>{row.title === '' ? 'Out of its row' : `Into ${row.title}`}</b>}
     </i>
   )

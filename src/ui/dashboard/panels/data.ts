@@ -3,6 +3,7 @@ import { useMemo } from 'preact/hooks'
 import type { PanelData } from '../../../../protocols/http/dashboards.ts'
 import { isPassing, messageOf, gapsIn } from '../../server/api.ts'
 import { type Loaded, useLoadState } from '../../server/load.ts'
+import { useReportedAnswer } from '../editor-slots.ts'
 import { framesOf, type Frame } from '../frames.ts'
 import { itemsOf, type Item } from '../fields.ts'
 import { settlePatterns } from '../patterns/patterns.ts'
@@ -15,6 +16,8 @@ import type { Scope } from '../variables/variables.ts'
 export type PanelAnswer = Readonly<{
   requests: readonly PanelRequest[]
   frames: readonly Frame[]
+  /** The frames before the panel's transformations. */
+  untransformed?: readonly Frame[]
   items: readonly Item[]
   problems: readonly string[]
   /** The server's warnings that data is missing. */
@@ -45,11 +48,13 @@ export function usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }:
     if (failures.some(isPassing)) throw failures.find(isPassing)
     return { ...(await prepared(panel, requests, results)), problems: [...new Set(failures.map(messageOf))] }
   }
-  return useLoadState(`${time} ${settings}`, load, {
+  const loaded = useLoadState(`${time} ${settings}`, load, {
     subject: JSON.stringify(requestsFor(anyRange, 100).map(({ expr }) => expr)),
     tick: JSON.stringify(requests.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs])),
     isPaused: !isInView,
   })
+  useReportedAnswer(panel.path, loaded.answer)
+  return loaded
 }
 
 async function prepared(
@@ -66,6 +71,6 @@ async function prepared(
     const frames = transformed(raw, panel.transformations)
     const items = itemsOf(panel, frames)
     // A pattern that runs in the worker may not have its result yet
-    if (!(await settlePatterns())) return { requests, frames, items, gaps, isCut }
+    if (!(await settlePatterns())) return { requests, frames, untransformed: raw, items, gaps, isCut }
   }
 }

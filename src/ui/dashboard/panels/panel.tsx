@@ -69,6 +69,7 @@ export function Panel(props: Props) {
       ref={element}
       class={`tile ${isInView ? '' : 'away'} ${panel.isTransparent ? 'bare' : ''} ${isAlone ? 'alone' : ''} ${isStale ? 'stale' : ''} kind-${panel.kind}`}
       style={style}
+      data-panel
       aria-label={title || undefined}
       aria-busy={isLoading}
     >

@@ -1,0 +1,96 @@
+// Edits one panel in Grafana's classic format.
+import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
+import { migratedPanel } from '../old-panels.ts'
+import { defaultsOf, listAt, mutable, objectAt, type EditablePanel, type Mutable } from './format.ts'
+
+export class ClassicPanel implements EditablePanel {
+  readonly json: Mutable
+
+  constructor(json: Mutable) {
+    this.json = json
+  }
+
+  get type(): string {
+    return textOf(migratedPanel(this.json)['type'])
+  }
+
+  set type(type: string) {
+    this.#convertKind()
+    this.json['type'] = type
+  }
+
+  get oldType(): string {
+    return migratedPanel(this.json) === this.json ? '' : textOf(this.json['type'])
+  }
+
+  get queries(): EditablePanel['queries'] {
+    return listOf(this.json['targets']).map((one) => ({ ref: textOf(mutable(one)['refId']), spec: mutable(one) }))
+  }
+
+  heading(): Mutable {
+    return this.json
+  }
+
+  setUnit(unit: string): void {
+    const { json } = this
+    if (json['type'] === 'singlestat') json['format'] = unit || 'none'
+    else if (json['type'] === 'graph' && recordsOf(json['yaxes']).length > 0) mutable(listOf(json['yaxes'])[0])['format'] = unit || 'none'
+    else defaultsOf(this)['unit'] = unit || undefined
+  }
+
+  /** Before Grafana 7, the text was beside the title. */
+  setContent(content: string): void {
+    const isOld = 'content' in this.json
+    if (!isOld || 'content' in recordOf(this.json['options'])) this.options()['content'] = content
+    if (isOld) this.json['content'] = content
+  }
+
+  fieldConfig(): Mutable {
+    this.#convertKind()
+    const config = objectAt(this.json, 'fieldConfig')
+    objectAt(config, 'defaults')
+    listAt(config, 'overrides')
+    return config
+  }
+
+  options(): Mutable {
+    this.#convertKind()
+    return objectAt(this.json, 'options')
+  }
+
+  transformations(): ReturnType<EditablePanel['transformations']> {
+    this.#convertKind()
+    return listOf(this.json['transformations']).map((one) => ({ id: textOf(mutable(one)['id']), spec: mutable(one) }))
+  }
+
+  addTransformation(index: number, id: string, options: Json): void {
+    listAt(this.json, 'transformations').splice(index, 0, { id, options })
+  }
+
+  removeTransformation(index: number): void {
+    listAt(this.json, 'transformations').splice(index, 1)
+  }
+
+  addQuery(ref: string): void {
+    const targets = listAt(this.json, 'targets')
+    targets.push({ refId: ref, datasource: structuredClone(mutable(targets.at(-1))['datasource']), expr: '' })
+  }
+
+  removeQuery(index: number): void {
+    listAt(this.json, 'targets').splice(index, 1)
+  }
+
+  /** The old options stay, and are ignored. */
+  #convertKind(): void {
+    const { json } = this
+    const migrated = migratedPanel(json)
+    if (migrated === json) return
+    // The conversion is made for drawing, so it has some options that Grafana does not write
+    const options: Mutable = { ...recordOf(json['options']), ...recordOf(migrated['options']), oldSort: undefined }
+    if (migrated['type'] === 'timeseries') delete options['reduceOptions']
+    Object.assign(json, migrated, { options })
+    const defaults = objectAt(json, 'fieldConfig', 'defaults')
+    // Old files have null or text in place of these numbers
+    for (const key of ['min', 'max', 'decimals']) defaults[key] = numberOf(defaults[key]) ?? undefined
+  }
+}

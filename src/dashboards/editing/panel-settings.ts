@@ -1,0 +1,79 @@
+// Writes the settings of a panel into the fields that Grafana has for them.
+import type { PanelChange } from '../../../protocols/http/dashboard-edits.ts'
+import type { ThresholdData } from '../../../protocols/http/dashboards.ts'
+import { numberOf, recordsOf } from '../json.ts'
+import { defaultsOf, objectAt, type EditablePanel } from './format.ts'
+import { withMappings } from './mappings.ts'
+import { changeType, queryFormats, setUnit } from './panel-kinds.ts'
+
+export function changePanel(panel: EditablePanel, change: PanelChange): void {
+  const { title, description, type, content, unit, reducer, style, stacking, colorScheme, coloring, thresholds, mappings, isMerged } =
+    change
+  if (title !== undefined) panel.heading()['title'] = title
+  if (description !== undefined) panel.heading()['description'] = description
+  if (type !== undefined && type !== panel.type) changeType(panel, type)
+  if (content !== undefined) panel.setContent(content)
+  if (unit !== undefined) setUnit(panel, unit)
+  for (const key of ['decimals', 'min', 'max'] as const) if (change[key] !== undefined) defaultsOf(panel)[key] = change[key] ?? undefined
+  if (reducer !== undefined) objectAt(panel.options(), 'reduceOptions')['calcs'] = [reducer]
+  if (style !== undefined) setStyle(panel, style)
+  if (stacking !== undefined) objectAt(defaultsOf(panel), 'custom', 'stacking')['mode'] = stacking
+  changeLegend(panel, change)
+  if (colorScheme !== undefined) objectAt(defaultsOf(panel), 'color')['mode'] = colorScheme
+  if (coloring !== undefined) setColoring(panel, coloring)
+  if (thresholds !== undefined) setThresholds(panel, thresholds)
+  if (mappings !== undefined) defaultsOf(panel)['mappings'] = withMappings(recordsOf(defaultsOf(panel)['mappings']), mappings)
+  if (change.queryFormat !== undefined) for (const { spec } of panel.queries) Object.assign(spec, queryFormats.get(change.queryFormat))
+  if (isMerged !== undefined) setMerged(panel, isMerged)
+}
+
+/** In Grafana, an area is a line with a fill, and bars without a fill are only outlines. */
+const drawings = {
+  lines: { drawStyle: 'line', fillOpacity: 0 },
+  area: { drawStyle: 'line', fillOpacity: 25 },
+  bars: { drawStyle: 'bars', fillOpacity: 100 },
+  points: { drawStyle: 'points' },
+}
+
+function setStyle(panel: EditablePanel, style: keyof typeof drawings): void {
+  const custom = Object.assign(objectAt(defaultsOf(panel), 'custom'), drawings[style])
+  if (style === 'lines' && numberOf(custom['lineWidth']) === 0) custom['lineWidth'] = 1
+}
+
+function changeLegend(panel: EditablePanel, { legendMode, legendPlacement, legendReducers }: PanelChange): void {
+  if ((legendMode ?? legendPlacement ?? legendReducers) === undefined) return
+  const legend = objectAt(panel.options(), 'legend')
+  if (panel.type === 'heatmap') return void (legend['show'] = legendMode !== 'hidden')
+  // Grafana's schema requires all four
+  legend['calcs'] = legendReducers ?? legend['calcs'] ?? []
+  legend['displayMode'] = (legendMode === 'hidden' ? undefined : legendMode) ?? legend['displayMode'] ?? 'list'
+  legend['placement'] = legendPlacement ?? legend['placement'] ?? 'bottom'
+  legend['showLegend'] = legendMode === undefined ? (legend['showLegend'] ?? true) : legendMode !== 'hidden'
+  // A heat map may have left its own switch
+  delete legend['show']
+}
+
+function setColoring(panel: EditablePanel, coloring: NonNullable<PanelChange['coloring']>): void {
+  if (panel.type !== 'table') panel.options()['colorMode'] = coloring === 'text' ? 'value' : coloring
+  else objectAt(defaultsOf(panel), 'custom', 'cellOptions')['type'] = coloring === 'none' ? 'auto' : `color-${coloring}`
+}
+
+function setThresholds(panel: EditablePanel, steps: readonly ThresholdData[]): void {
+  const defaults = defaultsOf(panel)
+  const thresholds = objectAt(defaults, 'thresholds')
+  const before = recordsOf(thresholds['steps'])
+  thresholds['mode'] ??= 'absolute'
+  thresholds['steps'] = steps
+    .toSorted((a, b) => (a.value ?? -Number.MAX_VALUE) - (b.value ?? -Number.MAX_VALUE))
+    .map((step, i) => ({ ...before[i], ...step }))
+  // Without a style, a graph does not show its thresholds
+  if (panel.type !== 'timeseries' || steps.length < 2) return
+  const style = objectAt(defaults, 'custom', 'thresholdsStyle')
+  if ((style['mode'] ?? 'off') === 'off') style['mode'] = 'dashed'
+}
+
+function setMerged(panel: EditablePanel, isMerged: boolean): void {
+  const at = panel.transformations().findIndex(({ id, spec }) => id === 'merge' && spec['disabled'] !== true)
+  if (isMerged && at < 0) panel.addTransformation(0, 'merge', {})
+  if (!isMerged && at >= 0) panel.removeTransformation(at)
+}

@@ -1,0 +1,88 @@
+// Edits one panel in the format that Grafana writes since version 13.
+import { listOf, recordOf, textOf, type Json } from '../json.ts'
+import { defaultsOf, listAt, mutable, objectAt, type EditablePanel, type Mutable } from './format.ts'
+
+export const specOf = (owner: unknown): Mutable => mutable(mutable(owner)['spec'])
+export const dataQuery = (): Mutable => ({ kind: 'DataQuery', group: 'prometheus', version: 'v0', spec: {} })
+
+export class ResourcePanel implements EditablePanel {
+  readonly json: Mutable
+  readonly oldType = ''
+  readonly #apiVersion: string
+
+  constructor(json: Mutable, apiVersion: string) {
+    this.json = json
+    this.#apiVersion = apiVersion
+  }
+
+  get type(): string {
+    const { group, kind } = recordOf(specOf(this.json)['vizConfig'])
+    return textOf(group ?? kind)
+  }
+
+  /** The first versions of the format have the type in `kind`. */
+  set type(type: string) {
+    const config = objectAt(this.json, 'spec', 'vizConfig')
+    config['group' in config ? 'group' : 'kind'] = type
+  }
+
+  get queries(): EditablePanel['queries'] {
+    const queries = listOf(specOf(specOf(this.json)['data'])['queries']).map(specOf)
+    return queries.map(({ refId, query }) => ({ ref: textOf(refId), spec: specOf(query) }))
+  }
+
+  heading(): Mutable {
+    return objectAt(this.json, 'spec')
+  }
+
+  setUnit(unit: string): void {
+    defaultsOf(this)['unit'] = unit || undefined
+  }
+
+  setContent(content: string): void {
+    this.options()['content'] = content
+  }
+
+  fieldConfig(): Mutable {
+    return objectAt(this.json, 'spec', 'vizConfig', 'spec', 'fieldConfig')
+  }
+
+  options(): Mutable {
+    return objectAt(this.json, 'spec', 'vizConfig', 'spec', 'options')
+  }
+
+  transformations(): ReturnType<EditablePanel['transformations']> {
+    return this.#transformations.map(mutable).map((one) => ({ id: textOf(one['group'] ?? one['kind']), spec: specOf(one) }))
+  }
+
+  /** The alpha and beta versions of the format have the id in `kind`. */
+  addTransformation(index: number, id: string, options: Json): void {
+    const isEarly = /alpha|beta/.test(this.#apiVersion)
+    this.#transformations.splice(
+      index,
+      0,
+      isEarly ? { kind: id, spec: { id, options } } : { kind: 'Transformation', group: id, spec: { options } },
+    )
+  }
+
+  removeTransformation(index: number): void {
+    this.#transformations.splice(index, 1)
+  }
+
+  addQuery(ref: string): void {
+    const query = { ...dataQuery(), ...structuredClone(recordOf(specOf(this.#queries.at(-1))['query'])), spec: { expr: '' } }
+    this.#queries.push({ kind: 'PanelQuery', spec: { refId: ref, hidden: false, query } })
+  }
+
+  removeQuery(index: number): void {
+    this.#queries.splice(index, 1)
+  }
+
+  get #transformations(): unknown[] {
+    return listAt(objectAt(this.json, 'spec', 'data', 'spec'), 'transformations')
+  }
+
+  get #queries(): unknown[] {
+    return listAt(objectAt(this.json, 'spec', 'data', 'spec'), 'queries')
+  }
+}

@@ -1,0 +1,93 @@
+// The title, unit, legend and kind that suit a built query. They follow the query until the user sets them.
+import type { DashboardEdit, DraftData } from '../../../../../protocols/http/dashboard-edits.ts'
+import type { PanelData } from '../../../../../protocols/http/dashboards.ts'
+import type { Metric } from '../../../../../protocols/http/metric-types.ts'
+import type { Matcher } from '../../../alerts/matchers.ts'
+import { unitOf } from '../../../graphs/unit-of.ts'
+import { newPanelTitle } from '../titles.ts'
+import { isOutcome, promqlOf, recipeOf, type Calculation, type Recipe } from './recipe.ts'
+
+/** `http_request_duration_seconds` becomes "HTTP request duration". */
+function wordsOf({ name }: Metric): string {
+  const words = name
+    .replace(/(_(seconds|milliseconds|bytes))?(_total)?$/, '')
+    .replace(/[_:.]+/g, ' ')
+    .replace(/\b(api|cpu|dns|gc|grpc|http|io|jvm|sql|tcp|tls|udp)\b/g, (word) => word.toUpperCase())
+  return words.charAt(0).toUpperCase() + words.slice(1)
+}
+
+function filterText({ value, isEqual, isRegex }: Matcher): string {
+  const text = isRegex ? value.replace(/\b(\d)\.\./g, '$1xx').replace(/\\(.)|\|/g, (_, sign?: string) => sign ?? ', ') : value
+  return isEqual ? text : `not ${text}`
+}
+
+const suffixes: Readonly<Partial<Record<Calculation, string>>> = {
+  rate: ' per second',
+  ratio: ', share',
+  increase: ', increase',
+  heatmap: '',
+  value: '',
+  sum: '',
+  mean: ', average',
+  avg: ', average',
+  observations: ', observations per second',
+}
+
+export function titleOf({ metric, calculation, filters, by }: Recipe): string {
+  const isErrors = (one: Matcher): boolean => isOutcome(one.name) && filterText(one) === '5xx'
+  const words = wordsOf(metric)
+  const subject = filters.some(isErrors) ? `${words.replace(/s$/, '')} errors` : words
+  const others = filters.filter((one) => !isErrors(one)).map(filterText)
+  const suffix = suffixes[calculation] ?? `, ${calculation}`
+  return subject + suffix + (by.length > 0 ? ` by ${by.join(', ')}` : '') + (others.length > 0 ? ` (${others.join('; ')})` : '')
+}
+
+export function unitFor({ metric: { name }, calculation }: Recipe): string {
+  if (calculation === 'ratio') return 'percentunit'
+  const leaf = { name, text: name, type: 'vector', parts: [] } as const
+  const unit =
+    calculation === 'observations' ? 'count:/s' : unitOf(calculation === 'rate' ? { ...leaf, name: 'rate', parts: [leaf] } : leaf)
+  // Grafana has no unit for seconds since 1970
+  return unit === 'count:/s' && /request/.test(name) ? 'reqps' : unit === 'time' ? '' : unit
+}
+
+function legendOf(recipe: Recipe): string {
+  const { metric, calculation, by } = recipe
+  if (calculation === 'heatmap') return metric.hasBuckets ? '{{le}}' : ''
+  if (calculation === 'value') return ''
+  return by.length > 0 ? by.map((label) => `{{${label}}}`).join(' ') : titleOf(recipe)
+}
+
+/** A heat map's unit is that of the bounds of its buckets. */
+export const unitIn = ({ options, field }: PanelData): string => options.yUnit ?? field.unit ?? ''
+
+/** The edits that give the selected panel's query a new recipe. Only the first query decides about the panel. */
+export function editsFor(
+  { dashboard, panel: source }: DraftData,
+  index: number,
+  next: Recipe,
+  metrics: ReadonlyMap<string, Metric>,
+): DashboardEdit[] {
+  const panel = dashboard.panels.find(({ path }) => path === source?.path)
+  if (source === null || panel === undefined) return []
+  const { path, type, queries } = source
+  const before = recipeOf(queries[index]?.expr ?? '', metrics)
+  const following = (present: string, defaultOf: (recipe: Recipe) => string): string | undefined =>
+    present === '' || (before !== null && present === defaultOf(before)) ? defaultOf(next) : undefined
+  const legend = following(queries[index]?.legend.replace(/^__auto$/, '') ?? '', legendOf)
+  const query = { kind: 'query', path, index, expr: promqlOf(next), legend } as const
+  if (index > 0) return [query]
+  const title = following(panel.title === newPanelTitle ? '' : panel.title, titleOf)
+  const wantedType =
+    next.calculation === 'heatmap' ? 'heatmap' : before?.calculation === 'heatmap' && type === 'heatmap' ? 'timeseries' : type
+  return [query, { kind: 'panel', path, title, type: wantedType, unit: following(unitIn(panel), unitFor) }]
+}
+
+/** The edits that change the selected panel's kind. A built query of a histogram changes between buckets and a percentile with it. */
+export function editsForType(data: DraftData, type: string, metrics: ReadonlyMap<string, Metric>): DashboardEdit[] {
+  if (data.panel === null) return []
+  const recipe = recipeOf(data.panel.queries[0]?.expr ?? '', metrics)
+  const change = { kind: 'panel', path: data.panel.path, type } as const
+  if (recipe?.metric.type !== 'histogram' || (recipe.calculation === 'heatmap') === (type === 'heatmap')) return [change]
+  return [...editsFor(data, 0, { ...recipe, by: [], calculation: type === 'heatmap' ? 'heatmap' : 'p90' }, metrics), change]
+}

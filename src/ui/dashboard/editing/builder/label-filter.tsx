@@ -1,0 +1,84 @@
+// Chooses the values of a label that a query keeps or excludes.
+import { Square, SquareCheck } from 'lucide'
+import { useState } from 'preact/hooks'
+import { escapedRegex, type Matcher } from '../../../alerts/matchers.ts'
+import { Filter, Segments } from '../../../design/choices.tsx'
+import { MenuItem, MenuItems } from '../../../design/menu.tsx'
+import { LoadBoundary } from '../../../parts/load-boundary.tsx'
+import { useApiState } from '../../../server/load.ts'
+import { matches } from '../../../text.ts'
+import styles from './query-builder.module.css'
+import { isOutcome } from './recipe.ts'
+
+const statusClasses = Object.entries({ '5..': '5xx (server errors)', '4..': '4xx (client errors)', '2..': '2xx (successes)' })
+const [loadedMax, listedMax, unfilteredMax] = [5_000, 100, 10]
+
+/** The alternatives of a matcher, each as a regular expression. */
+const patternsOf = ({ value, isRegex }: Matcher): readonly string[] =>
+  isRegex ? (value.match(/(?:\\.|[^|\\])+/gs) ?? []) : [escapedRegex(value)]
+
+/** Null without patterns. A single plain value needs no regular expression. */
+function matcherOf(name: string, patterns: readonly string[], isEqual: boolean): Matcher | null {
+  if (patterns.length === 0) return null
+  const plain = patterns[0]!.replace(/\\(.)/gs, '$1')
+  const isRegex = patterns.length > 1 || escapedRegex(plain) !== patterns[0]
+  return { name, value: isRegex ? patterns.join('|') : plain, isRegex, isEqual }
+}
+
+type Props = Readonly<{
+  label: string
+  /** Finds the series whose values are offered. */
+  selector: string
+  /** The names of the dashboard's variables. */
+  variables: readonly string[]
+  filter: Matcher | null
+  set: (filter: Matcher | null) => void
+}>
+
+export function LabelFilter({ label, selector, variables, filter, set }: Props) {
+  const [search, setSearch] = useState('')
+  const parameters = { 'match[]': selector, limit: String(loadedMax) }
+  const loaded = useApiState<readonly string[]>(`api/v1/label/${encodeURIComponent(label)}/values`, parameters)
+  const values = loaded.answer?.data ?? []
+  const chosen = filter === null ? [] : patternsOf(filter)
+  const isEqual = filter?.isEqual ?? true
+  const offered = new Map([
+    ...(variables.includes(label) ? [[`$${label}`, `$${label} (variable)`] as const] : []),
+    ...(isOutcome(label) && values.some((value) => /^[1-5]\d\d$/.test(value)) ? statusClasses : []),
+    ...values.map((value) => [escapedRegex(value), value] as const),
+  ])
+  const all = [...chosen.filter((one) => !offered.has(one)).map((one) => [one, one] as const), ...offered]
+  const found = loaded.answer === null ? [] : all.filter(([, text]) => matches(search, text))
+  const toggle = (pattern: string): void =>
+    set(matcherOf(label, chosen.includes(pattern) ? chosen.filter((one) => one !== pattern) : [...chosen, pattern], isEqual))
+  return (
+    <div class={styles.picker}>
+      {filter !== null && (
+        <Segments
+          label={`Series with these values of ${label}`}
+          value={isEqual ? 'keep' : 'exclude'}
+          options={[
+            ['keep', 'Keep'],
+            ['exclude', 'Exclude'],
+          ]}
+          choose={(mode) => set({ ...filter, isEqual: mode === 'keep' })}
+        />
+      )}
+      {all.length > unfilteredMax && <Filter value={search} set={setSearch} what="values" isWide />}
+      <LoadBoundary of={[loaded]} />
+      <MenuItems>
+        {found.slice(0, listedMax).map(([pattern, text]) => (
+          <MenuItem
+            key={pattern}
+            icon={chosen.includes(pattern) ? SquareCheck : Square}
+            isChosen={chosen.includes(pattern)}
+            onClick={() => toggle(pattern)}
+          >
+            {text.slice(0, 200)}
+          </MenuItem>
+        ))}
+      </MenuItems>
+      {found.length > listedMax && <p class="hint small">There are more values. Filter the list to find them.</p>}
+    </div>
+  )
+}

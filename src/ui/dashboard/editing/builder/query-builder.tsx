@@ -1,0 +1,147 @@
+// Builds a query from lists: a metric, a calculation that fits its type, filters and groups.
+import { ChevronDown, Plus, X } from 'lucide'
+import { useState } from 'preact/hooks'
+import type { Metric } from '../../../../../protocols/http/metric-types.ts'
+import { matcherText, type Matcher } from '../../../alerts/matchers.ts'
+import { Button, Joined } from '../../../design/button.tsx'
+import { Choice } from '../../../design/choices.tsx'
+import { Icon } from '../../../design/icon.tsx'
+import { MenuItem, MenuItems } from '../../../design/menu.tsx'
+import { Dropdown } from '../../../design/popover.tsx'
+import { selectorOf } from '../../../queries/metrics.ts'
+import { useApi } from '../../../server/load.ts'
+import { Setting } from '../fields.tsx'
+import { LabelFilter } from './label-filter.tsx'
+import { MetricList, type Metrics } from './metric-list.tsx'
+import styles from './query-builder.module.css'
+import { calculationNames, calculationsFor, consistent, type Calculation, type Recipe } from './recipe.ts'
+
+type Props = Readonly<{
+  metrics: Metrics
+  /** Null if the expression is empty, or was written by hand. */
+  recipe: Recipe | null
+  isEmpty: boolean
+  /** Whether the panel is a heat map, which needs the buckets of a histogram. */
+  wantsBuckets: boolean
+  variables: readonly string[]
+  set: (recipe: Recipe) => void
+}>
+
+export function QueryBuilder({ metrics, recipe, isEmpty, wantsBuckets, variables, set }: Props) {
+  const begin = (metric: Metric): void => {
+    if (metric === recipe?.metric) return
+    const calculation = wantsBuckets && metric.type === 'histogram' ? 'heatmap' : calculationsFor({ metric, filters: [] })[0]!
+    set({ metric, calculation, filters: [], by: [] })
+  }
+  const text = recipe?.metric.name ?? (isEmpty ? 'Choose a metric' : 'Replace with a metric')
+  return (
+    <>
+      <Setting label="Metric" isGroup>
+        <Dropdown
+          label="Metrics"
+          button={{ class: styles.metric, title: recipe?.metric.help || text }}
+          text={[<span class={styles.cut}>{text}</span>, <Icon of={ChevronDown} />]}
+        >
+          {(close) => <MetricList metrics={metrics} choose={(metric) => (close(), begin(metric))} />}
+        </Dropdown>
+      </Setting>
+      {recipe !== null && <Choices recipe={recipe} variables={variables} change={(some) => set(consistent({ ...recipe, ...some }))} />}
+    </>
+  )
+}
+
+type ChoicesProps = Readonly<{ recipe: Recipe; variables: readonly string[]; change: (some: Partial<Recipe>) => void }>
+
+function Choices({ recipe, variables, change }: ChoicesProps) {
+  const { metric, calculation, filters, by } = recipe
+  const selector = selectorOf(metric, [])
+  const known = useApi<readonly string[]>('api/v1/labels', { 'match[]': selector }).answer?.data ?? []
+  const labels = known.filter((name) => name !== '__name__' && (name !== 'le' || !metric.hasBuckets))
+  const unfiltered = labels.filter((label) => !filters.some(({ name }) => name === label))
+  const setFilter = (i: number, filter: Matcher | null): void =>
+    change({ filters: filters.toSpliced(i, 1, ...(filter === null ? [] : [filter])) })
+  const choose = (chosen: string): void => change({ calculation: chosen as Calculation, ...(chosen === 'value' && { by: [] }) })
+  return (
+    <>
+      <Setting label="Show">
+        <Choice
+          aria-label="Show"
+          value={calculation}
+          choose={choose}
+          options={calculationsFor(recipe).map((one) => [one, calculationNames[one]])}
+        />
+      </Setting>
+      <Setting label="Filters" isGroup>
+        {filters.map((filter, i) => (
+          <Joined key={`${i} ${filter.name}`}>
+            <Dropdown
+              label={`Values of ${filter.name}`}
+              button={{ isSmall: true, class: styles.chip }}
+              text={<code class={styles.cut}>{matcherText(filter)}</code>}
+            >
+              {() => (
+                <LabelFilter
+                  label={filter.name}
+                  selector={selector}
+                  variables={variables}
+                  filter={filter}
+                  set={(next) => setFilter(i, next)}
+                />
+              )}
+            </Dropdown>
+            <Button isSmall icon={X} label={`Remove the filter for ${filter.name}`} onClick={() => setFilter(i, null)} />
+          </Joined>
+        ))}
+        {unfiltered.length > 0 && (
+          <Dropdown label="New filter" text="Add a filter" button={{ kind: 'plain', isSmall: true, icon: Plus }}>
+            {(close) => (
+              <NewFilter
+                labels={unfiltered}
+                selector={selector}
+                variables={variables}
+                set={(next) => (close(), setFilter(filters.length, next))}
+              />
+            )}
+          </Dropdown>
+        )}
+      </Setting>
+      {calculation !== 'heatmap' && labels.length + by.length > 0 && (
+        <Setting label="Group by" isGroup>
+          {[...new Set([...labels, ...by])].map((label) => (
+            <Button
+              key={label}
+              isSmall
+              class={styles.chip}
+              aria-pressed={by.includes(label)}
+              onClick={() => change({ by: by.includes(label) ? by.filter((one) => one !== label) : [...by, label] })}
+            >
+              <span class={styles.cut}>{label}</span>
+            </Button>
+          ))}
+        </Setting>
+      )}
+    </>
+  )
+}
+
+type NewProps = Readonly<{
+  labels: readonly string[]
+  selector: string
+  variables: readonly string[]
+  set: (filter: Matcher | null) => void
+}>
+
+/** Lists the labels, and then the values of the chosen one. */
+function NewFilter({ labels, ...others }: NewProps) {
+  const [label, setLabel] = useState('')
+  if (label !== '') return <LabelFilter label={label} filter={null} {...others} />
+  return (
+    <MenuItems>
+      {labels.map((one) => (
+        <MenuItem key={one} onClick={() => setLabel(one)}>
+          {one}
+        </MenuItem>
+      ))}
+    </MenuItems>
+  )
+}

@@ -1,0 +1,63 @@
+// The settings of a row.
+import { ArrowDown, ArrowUp, Trash2 } from 'lucide'
+import { useEffect } from 'preact/hooks'
+import { Button } from '../../design/button.tsx'
+import { arranged, type Section } from '../arrange.ts'
+import { CheckField, Setting, TextField } from './fields.tsx'
+import { titledRows } from './row-tools.tsx'
+import { Actions, Sheet, type SheetProps } from './sheet.tsx'
+
+type Props = SheetProps & Readonly<{ row: number; /** Those with a title. */ rows: readonly Section[]; select: (row: number) => void }>
+
+export function RowSheet({ draft, row, rows, select, close }: Props) {
+  const at = rows.findIndex(({ index }) => index === row)
+  useEffect(() => void (at < 0 && close()), [at])
+  if (at < 0) return null
+  const { isBusy } = draft
+  const { row: data, panels } = rows[at]!
+  const move = (step: number): void => {
+    const to = rows[at + step]?.index
+    if (to === undefined || isBusy) return
+    draft.apply({ kind: 'moveRow', row, to })
+    // Sections without a title may have come or gone
+    void draft
+      .settled()
+      .then((isMoved) => isMoved && select(titledRows(arranged(draft.data!.dashboard.panels, {}).sections)[at + step]?.index ?? to))
+  }
+  const remove = (keepsPanels: boolean): void => {
+    draft.apply({ kind: 'removeRow', row, keepsPanels })
+    void draft.settled().then((isRemoved) => isRemoved && close())
+  }
+  const settings = (
+    <>
+      <TextField label="Title" value={data!.title} isBusy={isBusy} set={(title) => draft.type({ kind: 'row', row, title })} />
+      <Setting label="Position" isGroup>
+        {/* A disabled button would lose the focus */}
+        <Button icon={ArrowUp} aria-disabled={at === 0} onClick={() => move(-1)}>
+          Move up
+        </Button>
+        <Button icon={ArrowDown} aria-disabled={at === rows.length - 1} onClick={() => move(1)}>
+          Move down
+        </Button>
+      </Setting>
+      <CheckField
+        label="Collapsed by default"
+        value={data!.isCollapsed}
+        isBusy={isBusy}
+        set={(isCollapsed) => draft.apply({ kind: 'row', row, isCollapsed })}
+      />
+      <p class="hint small">The panels of a collapsed row send no queries until it is opened.</p>
+      <Actions>
+        <Button kind="danger" icon={Trash2} onClick={() => remove(true)}>
+          {panels.length === 0 ? 'Delete the row' : 'Delete only the row'}
+        </Button>
+        {panels.length > 0 && (
+          <Button kind="danger" onClick={() => remove(false)}>
+            Delete with {panels.length === 1 ? 'its panel' : `${panels.length} panels`}
+          </Button>
+        )}
+      </Actions>
+    </>
+  )
+  return <Sheet label="Settings of the row" tabs={{ Row: settings }} close={close} />
+}

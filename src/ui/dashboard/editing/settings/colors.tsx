@@ -1,0 +1,79 @@
+// What decides the colours of a panel, and the colours of single series.
+import { useState } from 'preact/hooks'
+import type { PanelData } from '../../../../../protocols/http/dashboards.ts'
+import { Button } from '../../../design/button.tsx'
+import { colorOf } from '../../../graphs/line-colors.ts'
+import { nameOf } from '../../frames.ts'
+import { ChoiceField, SegmentsField } from '../fields.tsx'
+import { Entry, Group } from '../sheet.tsx'
+import { ColorChoice } from './color-choice.tsx'
+import type { SettingsProps } from './props.ts'
+
+const schemes = Object.entries({
+  'palette-classic': 'One colour for each series',
+  thresholds: 'By thresholds',
+  'continuous-GrYlRd': 'Green to red, by value',
+  'continuous-RdYlGr': 'Red to green, by value',
+})
+const coloringNames = [['none', 'None'], ['text', 'Text'], ['background', 'Background']] as const // prettier-ignore
+const seriesStep = 12
+
+export const schemeOf = ({ kind, field }: PanelData): string =>
+  field.colorMode ?? (kind === 'graph' || kind === 'pie' ? 'palette-classic' : 'thresholds')
+
+/** What gets the colour in a stat or a table; null for other kinds. */
+export function coloringOf({ kind, field, options }: PanelData): (typeof coloringNames)[number][0] | null {
+  if (kind !== 'stat' && kind !== 'table') return null
+  const mode = kind === 'stat' ? (options.colorMode ?? 'value') : (field.cell ?? 'auto')
+  return mode.includes('background') ? 'background' : mode === 'value' || mode === 'color-text' ? 'text' : 'none'
+}
+
+export function Colors({ draft, panel, result, isBusy, apply }: SettingsProps) {
+  const [count, setCount] = useState(seriesStep)
+  const [scheme, coloring] = [schemeOf(panel), coloringOf(panel)]
+  const fixed = new Map(
+    panel.overrides.flatMap(({ matcher, match, field }) =>
+      matcher === 'byName' && field.color !== undefined ? [[match[0]!, field.color] as const] : [],
+    ),
+  )
+  const items = panel.kind === 'table' ? [] : (result?.items ?? []).filter(({ field }) => field.kind === 'number')
+  const automatic = new Map(
+    items.map(({ field, frame, display, index }) => [
+      nameOf(field, frame),
+      display.colorMode === 'fixed' ? (display.color ?? '') : scheme.startsWith('palette') ? colorOf(index) : '',
+    ]),
+  )
+  // A series that has a colour is listed also while it has no data
+  const names = [...new Set([...automatic.keys(), ...fixed.keys()])]
+  return (
+    <Group title="Colours" summary={fixed.size > 0 ? `${fixed.size} chosen` : ''}>
+      <ChoiceField label="Scheme" value={scheme} options={schemes} isBusy={isBusy} set={(colorScheme) => apply({ colorScheme })} />
+      {coloring !== null && (
+        <SegmentsField
+          label="Apply to"
+          value={coloring}
+          options={coloringNames}
+          isBusy={isBusy}
+          set={(next) => apply({ coloring: next })}
+        />
+      )}
+      {names.slice(0, count).map((name) => (
+        <Entry key={name}>
+          <ColorChoice
+            label={`Colour of ${name.slice(0, 200)}`}
+            value={fixed.get(name) ?? ''}
+            automatic={automatic.get(name) ?? ''}
+            none={['', 'Automatic']}
+            set={(color) => draft.apply({ kind: 'seriesColor', path: panel.path, name, color })}
+          />
+          <span class="name">{name.slice(0, 200)}</span>
+        </Entry>
+      ))}
+      {names.length > count && (
+        <Button kind="link" onClick={() => setCount(count + 5 * seriesStep)}>
+          {names.length - count} more
+        </Button>
+      )}
+    </Group>
+  )
+}

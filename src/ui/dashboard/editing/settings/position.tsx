@@ -1,0 +1,45 @@
+// The row, place and size of a panel as fields, for keyboards and phones.
+import { gridColumns, gridHeightMax, type Place } from '../../../../../protocols/http/dashboard-grid.ts'
+import type { Section } from '../../arrange.ts'
+import { ChoiceField, NumberField } from '../fields.tsx'
+import { rowTitleOf, titledRows } from '../row-tools.tsx'
+import { Group } from '../sheet.tsx'
+import type { SettingsProps } from './props.ts'
+
+const limits = Object.entries({ Column: gridColumns - 1, Line: 99_999, Width: gridColumns, Height: gridHeightMax })
+
+/** `place` is the one on the page. */
+type Props = SettingsProps & Readonly<{ place: Place; sections: readonly Section[] }>
+
+export function Position({ draft, panel: { path }, place, sections, isBusy }: Props) {
+  const [x, , width, height] = place
+  const rows = titledRows(sections)
+  const own = sections.find(({ panels }) => panels.some(({ panel }) => panel.path === path))!
+  const moveToEnd = (value: string): void => {
+    const section = sections.find(({ index }) => String(index) === value)!
+    draft.apply({ kind: 'move', path, row: section.index, place: [x, section.height, width, height] })
+  }
+  return (
+    <Group title="Position" summary={rows.includes(own) ? rowTitleOf(own) : ''}>
+      {sections.length > 1 && (
+        <ChoiceField
+          label="Row"
+          value={String(own.index)}
+          options={sections.map((section) => [String(section.index), rows.includes(section) ? rowTitleOf(section) : 'None'])}
+          isBusy={isBusy}
+          set={moveToEnd}
+        />
+      )}
+      {limits.map(([name, countMax], i) => (
+        <NumberField
+          key={name}
+          label={name}
+          countMax={countMax}
+          value={place[i]!}
+          isBusy={isBusy}
+          set={(value) => draft.type({ kind: 'place', path, place: place.with(i, value!) as unknown as Place })}
+        />
+      ))}
+    </Group>
+  )
+}

@@ -1,0 +1,18 @@
+// The properties that all groups of a panel's settings get.
+import type { EditedPanel, PanelChange } from '../../../../../protocols/http/dashboard-edits.ts'
+import type { PanelData } from '../../../../../protocols/http/dashboards.ts'
+import type { PanelResult } from '../../editor-slots.ts'
+import type { Draft } from '../draft.ts'
+
+export type SettingsProps = Readonly<{
+  draft: Draft
+  source: EditedPanel
+  panel: PanelData
+  /** Null until the panel has its data. */
+  result: PanelResult | null
+  isBusy: boolean
+  /** Changes the panel at once. */
+  apply: (change: PanelChange) => void
+  /** Changes the panel when the user pauses. */
+  type: (change: PanelChange) => void
+}>

@@ -1,0 +1,78 @@
+// The queries of a panel, each with its builder and its expression. Both always show the same query.
+import { Plus } from 'lucide'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { Button } from '../../../design/button.tsx'
+import { Expression } from '../../../parts/expression.tsx'
+import { editsFor } from '../builder/defaults.ts'
+import type { Metrics } from '../builder/metric-list.tsx'
+import { QueryBuilder } from '../builder/query-builder.tsx'
+import { promqlOf, recipeOf, type Recipe } from '../builder/recipe.ts'
+import styles from '../editor-fields.module.css'
+import { TextField } from '../fields.tsx'
+import { Card, Entry, Group } from '../sheet.tsx'
+import type { SettingsProps } from './props.ts'
+
+type Props = SettingsProps & Readonly<{ metrics: Metrics | null }>
+
+export function Queries(props: Props) {
+  const { draft, source } = props
+  const { path, queries } = source
+  return (
+    <Group title="Queries" summary={queries.map(({ ref }) => ref).join(', ')} isOpenAtFirst>
+      {queries.map((_, index) => (
+        <Query key={`${index} of ${queries.length}`} {...props} index={index} />
+      ))}
+      <Entry>
+        <Button isSmall icon={Plus} onClick={() => draft.apply({ kind: 'query', path, index: queries.length })}>
+          Add a query
+        </Button>
+      </Entry>
+    </Group>
+  )
+}
+
+function Query({ draft, source: { path, type, queries }, isBusy, metrics, index }: Props & Readonly<{ index: number }>) {
+  const { ref, expr, legend } = queries[index]!
+  const name = ref || String(index + 1)
+  const [typed, setTyped] = useState({ text: expr, version: 0 })
+  const latest = useRef(typed)
+  latest.current = typed
+  const show = (text: string): void => setTyped({ text, version: latest.current.version + 1 })
+  // The expression has changed in another way, such as by undoing
+  useEffect(() => void (!isBusy && draft.problem === '' && expr !== latest.current.text && show(expr)), [expr, isBusy])
+  const set = (text: string): void => {
+    if (text === latest.current.text) return
+    setTyped({ ...latest.current, text })
+    draft.type({ kind: 'query', path, index, expr: text })
+  }
+  const build = (recipe: Recipe): void => {
+    show(promqlOf(recipe))
+    draft.derive((data) => editsFor(data, index, recipe, metrics!))
+  }
+  return (
+    <Card title={`Query ${name}`} removeLabel={`Remove query ${name}`} remove={() => draft.apply({ kind: 'removeQuery', path, index })}>
+      {metrics !== null && (
+        <QueryBuilder
+          metrics={metrics}
+          recipe={recipeOf(typed.text, metrics)}
+          isEmpty={typed.text.trim() === ''}
+          wantsBuckets={type === 'heatmap'}
+          variables={draft.data!.dashboard.variables.map((variable) => variable.name)}
+          set={build}
+        />
+      )}
+      <div class={styles.expression}>
+        <Expression {...typed} set={set} run={() => void draft.settled()} cancel={() => {}} wantsEditor label={`Expression ${name}`} />
+      </div>
+      {type !== 'table' && (
+        <TextField
+          label="Legend"
+          value={legend}
+          placeholder="{{instance}}"
+          isBusy={isBusy}
+          set={(text) => draft.type({ kind: 'query', path, index, legend: text })}
+        />
+      )}
+    </Card>
+  )
+}

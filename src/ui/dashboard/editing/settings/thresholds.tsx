@@ -1,0 +1,67 @@
+// The values from which a panel uses another colour.
+import { Plus, X } from 'lucide'
+import { Button } from '../../../design/button.tsx'
+import { NumberInput } from '../fields.tsx'
+import { Entry, Group } from '../sheet.tsx'
+import { ColorChoice } from './color-choice.tsx'
+import { coloringOf, schemeOf } from './colors.tsx'
+import { useEntries } from './entry-list.ts'
+import type { SettingsProps } from './props.ts'
+
+export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
+  const { thresholds, unit } = panel.field
+  const { entries: steps, set, focusEvents } = useEntries(thresholds?.steps ?? [], isBusy, (next) => type({ thresholds: next }))
+  const isPercentage = thresholds?.isPercentage === true
+  const add = (): void => {
+    const base = steps.length === 0 ? [{ color: 'green', value: null }] : steps
+    const step = unit === 'percentunit' && !isPercentage ? 0.1 : 10
+    set([...base, { color: 'red', value: Number(((base.at(-1)!.value ?? 7 * step) + step).toPrecision(12)) }])
+  }
+  const isUnused = panel.kind !== 'graph' && steps.length > 1 && (schemeOf(panel) !== 'thresholds' || coloringOf(panel) === 'none')
+  const summary = steps.flatMap(({ value }, i) => (i === 0 ? [] : [`${value}${isPercentage ? ' %' : ''}`])).join(', ')
+  return (
+    <Group title="Thresholds" summary={summary}>
+      <div {...focusEvents}>
+        {steps.map((step, i) => (
+          <Entry key={`${i} of ${steps.length}`}>
+            <ColorChoice
+              label={i === 0 ? 'Base colour' : `Colour of threshold ${i}`}
+              value={step.color}
+              none={['transparent', 'Transparent']}
+              set={(color) => set(steps.with(i, { ...step, color }))}
+            />
+            <span class="quiet">{i === 0 ? 'Base' : 'From'}</span>
+            {i > 0 && (
+              <>
+                <NumberInput
+                  label={`Threshold ${i}`}
+                  value={step.value}
+                  isBusy={isBusy}
+                  set={(value) => set(steps.with(i, { ...step, value }))}
+                />
+                {isPercentage && <span class="quiet">% of the range</span>}
+                <Button kind="plain" icon={X} label={`Remove threshold ${i}`} onClick={() => set(steps.toSpliced(i, 1))} />
+              </>
+            )}
+          </Entry>
+        ))}
+      </div>
+      {isUnused && (
+        <p class="hint small">
+          The settings under Colours hide these thresholds.{' '}
+          <Button
+            kind="link"
+            onClick={() => apply({ colorScheme: 'thresholds', ...(coloringOf(panel) === 'none' && { coloring: 'text' }) })}
+          >
+            Show them
+          </Button>
+        </p>
+      )}
+      <Entry>
+        <Button isSmall icon={Plus} onClick={add}>
+          Add a threshold
+        </Button>
+      </Entry>
+    </Group>
+  )
+}

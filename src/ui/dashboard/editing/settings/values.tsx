@@ -1,0 +1,82 @@
+// How the numbers of a panel are calculated, formatted and scaled.
+import { Pencil } from 'lucide'
+import { useState } from 'preact/hooks'
+import { Button } from '../../../design/button.tsx'
+import { Problem } from '../../../design/notice.tsx'
+import { unitIn } from '../builder/defaults.ts'
+import { ChoiceField, NumberField, Setting, TextInput, usePending } from '../fields.tsx'
+import { Group } from '../sheet.tsx'
+import type { SettingsProps } from './props.ts'
+import { unitGroups, unitNames } from './unit-names.ts'
+
+export const reducers = Object.entries({ lastNotNull: 'Last', min: 'Min', max: 'Max', mean: 'Mean', sum: 'Total' })
+
+export function Values(props: SettingsProps) {
+  const { panel, isBusy, apply, type } = props
+  const { kind, field, options } = panel
+  const unit = unitIn(panel)
+  return (
+    <Group title="Values" summary={unit === '' ? '' : (unitNames.get(unit) ?? unit)}>
+      {['stat', 'gauge', 'bars', 'pie'].includes(kind) && options.showsRows !== true && (
+        <ChoiceField
+          label="Calculation"
+          value={options.calcs?.[0] ?? 'lastNotNull'}
+          options={reducers}
+          isBusy={isBusy}
+          set={(reducer) => apply({ reducer })}
+        />
+      )}
+      <Unit {...props} />
+      {kind !== 'heat' && (
+        <NumberField
+          label="Decimals"
+          placeholder="Auto"
+          countMax={20}
+          value={field.decimals ?? null}
+          isBusy={isBusy}
+          set={(decimals) => type({ decimals })}
+        />
+      )}
+      {['graph', 'gauge', 'bars', 'stat'].includes(kind) && (
+        <>
+          <NumberField label="Minimum" placeholder="Auto" value={field.min ?? null} isBusy={isBusy} set={(min) => type({ min })} />
+          <NumberField label="Maximum" placeholder="Auto" value={field.max ?? null} isBusy={isBusy} set={(max) => type({ max })} />
+          {(field.min ?? -Infinity) >= (field.max ?? Infinity) && <Problem text="The minimum must be below the maximum." />}
+        </>
+      )}
+    </Group>
+  )
+}
+
+/** A unit that the list lacks is kept, and any other one can be typed. */
+function Unit({ panel, isBusy, apply, type }: SettingsProps) {
+  const [isTyping, setTyping] = useState(false)
+  const [unit, set] = usePending({ value: unitIn(panel), isBusy, set: (next) => apply({ unit: next }) })
+  return (
+    <Setting label="Unit" isGroup>
+      {isTyping ? (
+        <TextInput
+          label="Custom unit"
+          placeholder="suffix: orders"
+          value={unit}
+          isBusy={isBusy}
+          set={(text) => type({ unit: text.trim() })}
+        />
+      ) : (
+        <select aria-label="Unit" value={unit} onChange={(event) => set(event.currentTarget.value)}>
+          {!unitNames.has(unit) && <option value={unit}>{unit}</option>}
+          {Object.entries(unitGroups).map(([group, units]) => (
+            <optgroup key={group} label={group}>
+              {Object.entries(units).map(([value, name]) => (
+                <option key={value} value={value}>
+                  {name}
+                </option>
+              ))}
+            </optgroup>
+          ))}
+        </select>
+      )}
+      <Button kind="plain" icon={Pencil} label="Type a unit" aria-pressed={isTyping} onClick={() => setTyping(!isTyping)} />
+    </Setting>
+  )
+}

@@ -1,0 +1,26 @@
+// How the editor reaches into the dashboard that it shows. Without the editor, these do nothing.
+import { createContext, type ComponentChildren } from 'preact'
+import { useContext, useEffect } from 'preact/hooks'
+import type { Item } from './fields.ts'
+import type { Frame } from './frames.ts'
+
+/** The part of a panel's data from which the editor lists series and columns. */
+export type PanelResult = Readonly<{ items: readonly Item[]; untransformed?: readonly Frame[] }>
+
+type Slots = Readonly<{
+  /** @param row counts from 1. */
+  rowToolsOf: (row: number) => ComponentChildren
+  /** The panel whose settings are open; '' if there is none. */
+  selectedPath: string
+  report: (result: PanelResult | null) => void
+}>
+
+export const EditorSlots = createContext<Slots | null>(null)
+
+export const RowToolsSlot = ({ row }: Readonly<{ row: number }>): ComponentChildren => useContext(EditorSlots)?.rowToolsOf(row)
+
+export function useReportedAnswer(path: string, result: PanelResult | null): void {
+  const slots = useContext(EditorSlots)
+  const isSelected = slots?.selectedPath === path
+  useEffect(() => void (isSelected && slots.report(result)), [isSelected, result])
+}
