@@ -14,8 +14,12 @@ type Panel = Readonly<{
   isStacked?: boolean
   /** A stat shows its legend even if there is only one series. */
   isNamed?: boolean
+  /** A stat also draws the last hour. Its value may then be one step old. */
+  hasSparkline?: boolean
   /** Pattern for the legends of series that are drawn below zero. */
   negative?: string
+  /** Colours of series by their legend. */
+  colors?: Readonly<Record<string, string>>
   min?: number
   max?: number
   /** Thresholds for a warning and for a bad value. */
@@ -125,6 +129,11 @@ const variableOf = ({ name, label, query, isMulti = false }: Variable): Json => 
   ...(isMulti && { allValue: '.*', current: { text: 'All', value: ['$__all'] } }),
 })
 
+const override = (matcher: string, options: string, property: string, value: unknown): Json => ({
+  matcher: { id: matcher, options },
+  properties: [{ id: property, value }],
+})
+
 function panelOf(panel: Panel): Json {
   const {
     title,
@@ -133,6 +142,7 @@ function panelOf(panel: Panel): Json {
     unit = 'short',
     queries,
     isStacked = false,
+    hasSparkline = false,
     negative,
     min,
     max,
@@ -141,9 +151,10 @@ function panelOf(panel: Panel): Json {
     nothing,
   } = panel
   const isGraph = kind === 'timeseries'
+  const isInstant = !isGraph && !hasSparkline
   const steps = worse === undefined ? [{ color: isGraph ? 'green' : 'blue', value: null }] : [{ color: 'green', value: null }, { color: 'orange', value: worse[0] }, { color: 'red', value: worse[1] }] // prettier-ignore
   const custom = {
-    fillOpacity: isStacked ? 35 : 8,
+    fillOpacity: isStacked ? 35 : 10,
     lineWidth: 1,
     showPoints: 'never',
     spanNulls: false,
@@ -155,14 +166,16 @@ function panelOf(panel: Panel): Json {
     description,
     datasource: source,
     // Keeps $__rate_interval short in long time ranges, so that a rate is the present one
-    ...(!isGraph && { maxDataPoints: 1_000_000 }),
+    ...(isInstant && { maxDataPoints: 1_000_000 }),
+    // A fixed length keeps the step short, and so the last value recent
+    ...(hasSparkline && { timeFrom: '1h', maxDataPoints: 240 }),
     targets: Object.entries(queries).map(([legend, expr], i) => ({
       refId: 'ABCDEFGHIJ'[i],
       datasource: source,
       expr,
       legendFormat: legend,
       // A range query would show the last value of a series that has ended
-      ...(!isGraph && { instant: true, range: false }),
+      ...(isInstant && { instant: true, range: false }),
       ...(kind === 'table' && { format: 'table' }),
     })),
     fieldConfig: {
@@ -176,18 +189,18 @@ function panelOf(panel: Panel): Json {
         color: { mode: isGraph ? 'palette-classic' : 'thresholds' },
         ...(isGraph && { custom }),
       },
-      overrides:
-        negative === undefined
-          ? []
-          : [{ matcher: { id: 'byRegexp', options: negative }, properties: [{ id: 'custom.transform', value: 'negative-Y' }] }],
+      overrides: [
+        ...(negative === undefined ? [] : [override('byRegexp', negative, 'custom.transform', 'negative-Y')]),
+        ...Object.entries(panel.colors ?? {}).map(([name, fixedColor]) => override('byName', name, 'color', { mode: 'fixed', fixedColor })),
+      ],
     },
     options: isGraph
       ? { legend: { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] }, tooltip: { mode: 'multi', sort: 'desc' } }
       : kind === 'table'
         ? { showHeader: true }
         : {
-            reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
-            ...(kind === 'stat' && { graphMode: 'none', colorMode: 'value' }),
+            reduceOptions: { calcs: [hasSparkline ? 'last' : 'lastNotNull'], fields: '', values: false },
+            ...(kind === 'stat' && { graphMode: hasSparkline ? 'area' : 'none', colorMode: worse === undefined ? 'none' : 'value' }),
             ...(panel.isNamed === true && { textMode: 'value_and_name' }),
             ...(kind === 'bargauge' && { orientation: 'horizontal' }),
           },
