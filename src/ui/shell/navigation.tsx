@@ -43,7 +43,7 @@ export function Navigation({ links, here, openPalette, openPreferences, account 
         <Counts of="alerts" counts={counts} />
       </span>
       <Button class={styles.search} icon={Search} label="Go to" aria-keyshortcuts="Control+K" onClick={openPalette}>
-        <span>Go to …</span> <kbd>Ctrl K</kbd>
+        <span>Go to …</span> <kbd />
       </Button>
       <Button
         kind="plain"
