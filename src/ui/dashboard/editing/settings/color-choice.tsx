@@ -4,13 +4,14 @@ import { Button } from '../../../design/button.tsx'
 import { Icon } from '../../../design/icon.tsx'
 import { Dropdown } from '../../../design/popover.tsx'
 import { visible } from '../../colors.ts'
+import { usePageColors } from '../../theme-colors.ts'
 import styles from '../editor-fields.module.css'
 
 const hues = ['red', 'orange', 'yellow', 'green', 'blue', 'purple']
 const colors = ['light-', '', 'dark-'].flatMap((shade) => hues.map((hue) => shade + hue))
 
 function Swatch({ color }: Readonly<{ color: string }>) {
-  const background = visible(color, 'light', 1)
+  const background = visible(color, usePageColors().theme, 1)
   return background === '' ? <Icon of={Ban} /> : <i class={styles.swatch} style={{ background }} />
 }
 

@@ -2,8 +2,10 @@
 import { useState } from 'preact/hooks'
 import type { PanelData } from '../../../../../protocols/http/dashboards.ts'
 import { Button } from '../../../design/button.tsx'
-import { colorOf } from '../../../graphs/line-colors.ts'
+import { colorFor, rangeOf } from '../../fields.ts'
 import { nameOf } from '../../frames.ts'
+import { reduced } from '../../reduce.ts'
+import { usePageColors } from '../../theme-colors.ts'
 import { ChoiceField, SegmentsField } from '../fields.tsx'
 import { Entry, Group } from '../sheet.tsx'
 import { ColorChoice } from './color-choice.tsx'
@@ -30,6 +32,7 @@ export function coloringOf({ kind, field, options }: PanelData): (typeof colorin
 
 export function Colors({ draft, panel, result, isBusy, apply }: SettingsProps) {
   const [count, setCount] = useState(seriesStep)
+  const { theme } = usePageColors()
   const [scheme, coloring] = [schemeOf(panel), coloringOf(panel)]
   const fixed = new Map(
     panel.overrides.flatMap(({ matcher, match, field }) =>
@@ -40,7 +43,7 @@ export function Colors({ draft, panel, result, isBusy, apply }: SettingsProps) {
   const automatic = new Map(
     items.map(({ field, frame, display, index }) => [
       nameOf(field, frame),
-      display.colorMode === 'fixed' ? (display.color ?? '') : scheme.startsWith('palette') ? colorOf(index) : '',
+      colorFor(reduced(field.values, 'lastNotNull'), { colorMode: scheme, ...display }, rangeOf(display, [field]), index, theme),
     ]),
   )
   // A series that has a colour is listed also while it has no data
