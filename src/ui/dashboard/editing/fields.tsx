@@ -4,7 +4,7 @@ import type { ComponentChildren, ComponentProps } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { Choice, Segments } from '../../design/choices.tsx'
 import { Problem } from '../../design/notice.tsx'
-import styles from './editor-fields.module.css'
+import styles from './editing-fields.module.css'
 import { messageOf } from './requests.ts'
 
 type FieldProps<T = string> = Readonly<{

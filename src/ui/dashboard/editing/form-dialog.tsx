@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
 import { Dialog, DialogActions } from '../../design/dialog.tsx'
 import { Problem } from '../../design/notice.tsx'
-import styles from './editor-fields.module.css'
+import styles from './editing-fields.module.css'
 import { messageOf } from './requests.ts'
 
 type DialogProps = Readonly<{

@@ -1,7 +1,7 @@
 // The kinds of panels, as icons.
 import { ChartBar, ChartGantt, ChartLine, ChartPie, Gauge, Grid3x3, Hash, Table2, Type } from 'lucide'
 import { Button } from '../../design/button.tsx'
-import styles from './editor-fields.module.css'
+import styles from './editing-fields.module.css'
 
 export const kinds = [
   ['timeseries', 'Time series', ChartLine],

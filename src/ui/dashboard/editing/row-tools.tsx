@@ -3,7 +3,7 @@ import { Pencil, Plus } from 'lucide'
 import { useEffect, useRef } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
 import type { Section } from '../arrange.ts'
-import styles from './editor-tools.module.css'
+import styles from './editing-tools.module.css'
 
 /** Leaves out the panels above the first row, and those that follow a collapsed row without belonging to it. */
 export const titledRows = (sections: readonly Section[]): readonly Section[] => sections.filter(({ row }) => row?.isTransparent === false)

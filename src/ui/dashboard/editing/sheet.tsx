@@ -8,7 +8,7 @@ import { Segments } from '../../design/choices.tsx'
 import { Summary } from '../../design/disclosure.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
 import type { Draft } from './draft.ts'
-import styles from './editor-sheet.module.css'
+import styles from './editing-sheet.module.css'
 
 export type SheetProps = Readonly<{ draft: Draft; data: DraftData; close: () => void }>
 

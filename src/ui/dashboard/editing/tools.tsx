@@ -5,7 +5,7 @@ import { gridColumns, gridHeightMax, type Place } from '../../../../protocols/ht
 import { largest, smallest } from '../../graphs/extremes.ts'
 import { Button } from '../../design/button.tsx'
 import type { Placed, Section } from '../arrange.ts'
-import styles from './editor-tools.module.css'
+import styles from './editing-tools.module.css'
 
 /** As in the style sheet. A line includes its gap. */
 const [linePx, gapPx] = [38, 8]

@@ -59,7 +59,7 @@ function Choices({ recipe, variables, change }: ChoicesProps) {
   const labels = known.filter((name) => name !== '__name__' && (name !== 'le' || !metric.hasBuckets))
   const unfiltered = labels.filter((label) => !filters.some(({ name }) => name === label))
   const setFilter = (i: number, filter: Matcher | null): void =>
-    change({ filters: filters.toSpliced(i, 1, ...(filter === null ? [] : [filter])) })
+    change({ filters: filter === null ? filters.toSpliced(i, 1) : filters.toSpliced(i, 1, filter) })
   const choose = (chosen: string): void => change({ calculation: chosen as Calculation, ...(chosen === 'value' && { by: [] }) })
   return (
     <>

@@ -5,7 +5,7 @@ import { Icon } from '../../../design/icon.tsx'
 import { Dropdown } from '../../../design/popover.tsx'
 import { visible } from '../../colors.ts'
 import { usePageColors } from '../../theme-colors.ts'
-import styles from '../editor-fields.module.css'
+import styles from '../editing-fields.module.css'
 
 const hues = ['red', 'orange', 'yellow', 'green', 'blue', 'purple']
 const colors = ['light-', '', 'dark-'].flatMap((shade) => hues.map((hue) => shade + hue))
