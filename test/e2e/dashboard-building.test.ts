@@ -78,7 +78,10 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
     await button('Add a panel to Row 1').click()
     await panel('New panel').waitFor()
     await button('Choose a metric').click()
-    for (const name of metricPath) await group('Metrics').getByRole('button', { name }).click()
+    for (const name of metricPath) {
+      await screenshot(page, `building-${name}`)
+      await group('Metrics').getByRole('button', { name }).click()
+    }
   }
   const saved = async () => {
     await button('Save').click()
@@ -116,6 +119,7 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
     await addPanel('http_…', 'http_requests_total')
     await button('Add a filter', group('Filters')).click()
     await button('code', group('New filter')).click()
+    await screenshot(page, 'building-filter')
     await button('5xx (server errors)').click()
     await eventually(() => page.locator('[data-sheet] .cm-content').textContent()).toBe(
       'sum(rate(http_requests_total{code=~"5.."}[$__rate_interval]))',
@@ -247,7 +251,7 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
     await button('Add a panel to Notes').click()
     await button('Text', group('Visualization')).click()
     await field('Content').fill('Call **the shop team**')
-    await panel('New panel').locator('strong, b').getByText('the shop team').waitFor()
+    await panel('Notes').locator('strong, b').getByText('the shop team').waitFor()
     await button('Edit the row Notes').click()
     await screenshot(page, 'building-row')
     await button('Delete with its panel').click()

@@ -17,8 +17,8 @@ import { Dashboard } from '../view.tsx'
 import { Draft } from './draft.ts'
 import styles from './editing-tools.module.css'
 import { dashboardLink, drafted, failureKind, messageOf, save, saveAsNew, sourceOf } from './requests.ts'
-import { RowTools, titledRows } from './row-tools.tsx'
-import { newPanelTitle } from './titles.ts'
+import { RowTools } from './row-tools.tsx'
+import { newPanelTitle, titledRows } from './titles.ts'
 import { PanelTools } from './tools.tsx'
 
 /** What the sheet shows: the selected panel, the dashboard, or the row with this number. */

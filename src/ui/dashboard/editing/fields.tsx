@@ -73,7 +73,6 @@ type NumberProps = FieldProps<number | null> &
 /** Passes on only valid numbers, and says why it has not. */
 export function NumberInput({ value, set, countMax, ...others }: NumberProps) {
   const [refused, setRefused] = useState('')
-  useEffect(() => setRefused(''), [value])
   const read = (text: string): void => {
     const number = text.trim() === '' ? null : numberOf(text)
     const isValid = number === null || (countMax === undefined ? Number.isFinite(number) : /^\s*\d+\s*$/.test(text) && number <= countMax)

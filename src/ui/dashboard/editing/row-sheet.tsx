@@ -4,7 +4,7 @@ import { useEffect } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
 import { arranged, type Section } from '../arrange.ts'
 import { CheckField, Setting, TextField } from './fields.tsx'
-import { titledRows } from './row-tools.tsx'
+import { titledRows } from './titles.ts'
 import { Actions, Sheet, type SheetProps } from './sheet.tsx'
 
 type Props = SheetProps & Readonly<{ row: number; /** Those with a title. */ rows: readonly Section[]; select: (row: number) => void }>

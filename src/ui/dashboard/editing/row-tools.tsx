@@ -4,11 +4,7 @@ import { useEffect, useRef } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
 import type { Section } from '../arrange.ts'
 import styles from './editing-tools.module.css'
-
-/** Leaves out the panels above the first row, and those that follow a collapsed row without belonging to it. */
-export const titledRows = (sections: readonly Section[]): readonly Section[] => sections.filter(({ row }) => row?.isTransparent === false)
-
-export const rowTitleOf = ({ row }: Section): string => row?.title || 'Row'
+import { rowTitleOf } from './titles.ts'
 
 type Props = Readonly<{ section: Section; isSelected: boolean; addPanel: () => void; edit: () => void }>
 

@@ -4,7 +4,7 @@ import type { PanelData } from '../../../../../protocols/http/dashboards.ts'
 import type { Metric } from '../../../../../protocols/http/metric-types.ts'
 import type { Matcher } from '../../../alerts/matchers.ts'
 import { unitOf } from '../../../graphs/unit-of.ts'
-import { newPanelTitle } from '../titles.ts'
+import { newPanelTitle, textPanelTitle } from '../titles.ts'
 import { isOutcome, promqlOf, recipeOf, type Calculation, type Recipe } from './recipe.ts'
 
 /** `http_request_duration_seconds` becomes "HTTP request duration". */
@@ -77,7 +77,7 @@ export function editsFor(
   const legend = following(queries[index]?.legend.replace(/^__auto$/, '') ?? '', legendOf)
   const query = { kind: 'query', path, index, expr: promqlOf(next), legend } as const
   if (index > 0) return [query]
-  const title = following(panel.title === newPanelTitle ? '' : panel.title, titleOf)
+  const title = following(panel.title === newPanelTitle || panel.title === textPanelTitle ? '' : panel.title, titleOf)
   const wantedType =
     next.calculation === 'heatmap' ? 'heatmap' : before?.calculation === 'heatmap' && type === 'heatmap' ? 'timeseries' : type
   return [query, { kind: 'panel', path, title, type: wantedType, unit: following(unitIn(panel), unitFor) }]
@@ -87,7 +87,9 @@ export function editsFor(
 export function editsForType(data: DraftData, type: string, metrics: ReadonlyMap<string, Metric>): DashboardEdit[] {
   if (data.panel === null) return []
   const recipe = recipeOf(data.panel.queries[0]?.expr ?? '', metrics)
-  const change = { kind: 'panel', path: data.panel.path, type } as const
+  const { path } = data.panel
+  const isNewText = type === 'text' && data.dashboard.panels.some((one) => one.path === path && one.title === newPanelTitle)
+  const change = { kind: 'panel', path, type, title: isNewText ? textPanelTitle : undefined } as const
   if (recipe?.metric.type !== 'histogram' || (recipe.calculation === 'heatmap') === (type === 'heatmap')) return [change]
   return [...editsFor(data, 0, { ...recipe, by: [], calculation: type === 'heatmap' ? 'heatmap' : 'p90' }, metrics), change]
 }

@@ -7,7 +7,7 @@ import { MenuItem, MenuItems } from '../../../design/menu.tsx'
 import { LoadBoundary } from '../../../parts/load-boundary.tsx'
 import { useApiState } from '../../../server/load.ts'
 import { matches } from '../../../text.ts'
-import styles from './query-builder.module.css'
+import { Picker } from './picker.tsx'
 import { isOutcome } from './recipe.ts'
 
 const statusClasses = Object.entries({ '5..': '5xx (server errors)', '4..': '4xx (client errors)', '2..': '2xx (successes)' })
@@ -52,7 +52,7 @@ export function LabelFilter({ label, selector, variables, filter, set }: Props) 
   const toggle = (pattern: string): void =>
     set(matcherOf(label, chosen.includes(pattern) ? chosen.filter((one) => one !== pattern) : [...chosen, pattern], isEqual))
   return (
-    <div class={styles.picker}>
+    <Picker>
       {filter !== null && (
         <Segments
           label={`Series with these values of ${label}`}
@@ -79,6 +79,6 @@ export function LabelFilter({ label, selector, variables, filter, set }: Props) 
         ))}
       </MenuItems>
       {found.length > listedMax && <p class="hint small">There are more values. Filter the list to find them.</p>}
-    </div>
+    </Picker>
   )
 }

@@ -6,6 +6,7 @@ import { Filter } from '../../../design/choices.tsx'
 import { MenuItem, MenuItems } from '../../../design/menu.tsx'
 import { useApi } from '../../../server/load.ts'
 import { matches } from '../../../text.ts'
+import { Picker } from './picker.tsx'
 import styles from './query-builder.module.css'
 
 export type Metrics = ReadonlyMap<string, Metric>
@@ -35,7 +36,7 @@ export function MetricList({ metrics, choose }: Readonly<{ metrics: Metrics; cho
       ? [...groups].map(([name, members]) => (members.length === 1 ? members[0]! : { name, count: members.length }))
       : ((isGrouped ? groups.get(prefix) : found) ?? [])
   return (
-    <div class={styles.picker}>
+    <Picker>
       <Filter value={search} set={setSearch} what="metrics" isWide />
       {found.length === 0 && <p class="hint">{search === '' ? 'There are no metrics yet.' : 'No metric matches.'}</p>}
       <MenuItems key={prefix}>
@@ -55,6 +56,6 @@ export function MetricList({ metrics, choose }: Readonly<{ metrics: Metrics; cho
         ))}
         {items.length > count && <MenuItem onClick={() => setCount(count + 5 * itemsStep)}>{items.length - count} more</MenuItem>}
       </MenuItems>
-    </div>
+    </Picker>
   )
 }

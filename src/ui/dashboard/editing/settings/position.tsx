@@ -2,7 +2,7 @@
 import { gridColumns, gridHeightMax, type Place } from '../../../../../protocols/http/dashboard-grid.ts'
 import type { Section } from '../../arrange.ts'
 import { ChoiceField, NumberField } from '../fields.tsx'
-import { rowTitleOf, titledRows } from '../row-tools.tsx'
+import { rowTitleOf, titledRows } from '../titles.ts'
 import { Group } from '../sheet.tsx'
 import type { SettingsProps } from './props.ts'
 
