@@ -98,7 +98,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
                 <Button
                   class={styles.unfold}
                   icon={SlidersHorizontal}
-                  aria-label={`Variables and links. ${choices}`}
+                  title={`Variables and links. ${choices}`}
                   aria-expanded={showsVariables}
                   onClick={() => setShowsVariables(!showsVariables)}
                 >
