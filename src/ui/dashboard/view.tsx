@@ -69,6 +69,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const time = new URLSearchParams({ from, to }).toString()
   const held = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
   const chosen = held.filter((one) => one.chosen.length > 0)
+  const summary = chosen.map(shownText).join(', ').slice(0, 200) || 'Options'
   const choices = chosen
     .map((one) => `${one.variable.label || one.variable.name}: ${shownText(one)}`)
     .join(', ')
@@ -98,11 +99,11 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
                 <Button
                   class={styles.unfold}
                   icon={SlidersHorizontal}
-                  title={`Variables and links. ${choices}`}
+                  aria-label={`Variables and links: ${summary}`}
                   aria-expanded={showsVariables}
                   onClick={() => setShowsVariables(!showsVariables)}
                 >
-                  <span>{chosen.map(shownText).join(', ').slice(0, 200) || 'Options'}</span>
+                  <span>{summary}</span>
                 </Button>
                 <TimePicker range={range} set={setRange} />
                 <RefreshControl refresh={refresh} choose={(every) => set({ refresh: every })} again={again} />

@@ -17,7 +17,7 @@ export function RowSheet({ draft, row, rows, select, close }: Props) {
   const { row: data, panels } = rows[at]!
   const move = (step: number): void => {
     const to = rows[at + step]?.index
-    if (to === undefined || isBusy) return
+    if (to === undefined) return
     draft.apply({ kind: 'moveRow', row, to })
     // Sections without a title may have come or gone
     void draft
