@@ -69,11 +69,11 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const time = new URLSearchParams({ from, to }).toString()
   const held = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
   const chosen = held.filter((one) => one.chosen.length > 0)
-  const summary = chosen.map(shownText).join(', ').slice(0, 200) || 'Options'
   const choices = chosen
     .map((one) => `${one.variable.label || one.variable.name}: ${shownText(one)}`)
     .join(', ')
     .slice(0, 200)
+  const values = chosen.map(shownText).join(', ').slice(0, 200) || 'Options'
   // the URL takes precedence over the file
   const isMarked = ({ name, isOn }: AnnotationData): boolean => (parameters.get(`mark-${name}`) ?? String(isOn)) === 'true'
   const marked = dashboard.annotations.filter(({ isHidden }) => !isHidden)
@@ -99,11 +99,11 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
                 <Button
                   class={styles.unfold}
                   icon={SlidersHorizontal}
-                  aria-label={`Variables and links: ${summary}`}
+                  aria-label={`Variables and links: ${values}`}
                   aria-expanded={showsVariables}
                   onClick={() => setShowsVariables(!showsVariables)}
                 >
-                  <span>{summary}</span>
+                  <span>{values}</span>
                 </Button>
                 <TimePicker range={range} set={setRange} />
                 <RefreshControl refresh={refresh} choose={(every) => set({ refresh: every })} again={again} />
