@@ -149,12 +149,13 @@ describe.skipIf(missing !== '')(`editing dashboards${missing === '' ? '' : ` (${
       await screenshot(page, 'drag')
       await Promise.all([page.waitForResponse(/draft/), page.mouse.up()])
     }
-    await drag('Resize Waiting', -345, -152)
+    const sixColumns = (await page.locator('[data-grid]').boundingBox()).width / 4
+    await drag('Resize Waiting', -sixColumns, -152)
     await eventually(async () => (await tile('Waiting').boundingBox()).height).toBe(144)
     await button('Move Orders').press('ArrowUp')
     await eventually(() => page.locator('[data-panel] h3').allTextContents()).toEqual(['Orders', 'Waiting', 'Items'])
     expect(await page.evaluate('document.activeElement.ariaLabel')).toBe('Move Orders')
-    await drag('Move Waiting', 345, 0)
+    await drag('Move Waiting', sixColumns, 0)
     await button('Edit Items').click()
     await button('Duplicate').click()
     await eventually(() => tile('Items').count()).toBe(2)
