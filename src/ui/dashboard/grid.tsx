@@ -10,6 +10,7 @@ import { rangeBetween, type TimeRange } from '../time/range.ts'
 import { useAnnotations } from './annotations.ts'
 import { arranged, type Placed, type Section } from './arrange.ts'
 import styles from './dashboard-grid.module.css'
+import { RowToolsSlot } from './editor-slots.ts'
 import { usePageMarks } from './page-marks.ts'
 import { Panel } from './panels/panel.tsx'
 import type { Shown } from './queries.ts'
@@ -141,6 +142,7 @@ function Row({
           </Button>
         </h2>
       )}
+      {hasTitle && <RowToolsSlot row={index} />}
       {isOpen && panels.length > 0 && (
         <div class={styles.grid} data-grid>
           {children(isOpen)}
