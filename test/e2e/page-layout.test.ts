@@ -15,7 +15,11 @@ const { SITE, SCREENSHOTS } = process.env
 const views = {
   alert: ['?ALERT'],
   incident: ['?id=INCIDENT'],
-  query: ['?g0.expr=rate(node_cpu_seconds_total[1m])&g0.tab=graph&g0.range_input=RANGE', '?g0.expr=up&g0.tab=table', '?g0.expr=sum(up)&g0.tab=explain'],
+  query: [
+    '?g0.expr=rate(node_cpu_seconds_total[1m])&g0.tab=graph&g0.range_input=RANGE',
+    '?g0.expr=up&g0.tab=table',
+    '?g0.expr=sum(up)&g0.tab=explain',
+  ],
   explore: ['', '?metric=node_cpu_seconds_total&from=now-RANGE&to=now'],
   dashboard: ['?uid=promhive-machine&var-instance=MACHINE&from=now-RANGE&to=now', '?uid=layout&from=now-RANGE&to=now'],
   notifications: ['', '?view=history', '?view=route'],
@@ -117,7 +121,9 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
     const { x, y, width, height } = await graph.boundingBox()
     await page.evaluate(() => (window.known = new WeakSet(document.querySelectorAll('*'))))
     const findTooltip = () =>
-      [...document.querySelectorAll('main *')].find((one) => !window.known.has(one) && one.innerText && getComputedStyle(one).pointerEvents === 'none')
+      [...document.querySelectorAll('main *')].find(
+        (one) => !window.known.has(one) && one.innerText && getComputedStyle(one).pointerEvents === 'none',
+      )
     const faults = []
     let last = null
     for (let down = height - 3; down > 0; down -= 15) {
@@ -145,7 +151,10 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
       const hasTooltip = await pointAtGraph(visited)
       if (/promhive-machine|tab=graph/.test(path)) expect.soft(hasTooltip, 'a tooltip appears').toBe(true)
       const main = page.locator('main')
-      const buttons = main.locator('button[aria-expanded=false]').or(main.getByRole('button', { name: openers })).filter({ visible: true })
+      const buttons = main
+        .locator('button[aria-expanded=false]')
+        .or(main.getByRole('button', { name: openers }))
+        .filter({ visible: true })
       // Rows and panels repeat their buttons
       const tried = new Set()
       for (const button of await buttons.elementHandles()) {

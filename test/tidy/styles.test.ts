@@ -51,7 +51,7 @@ it('every custom property in use is defined', () => {
 
 it.each([
   ['icons in place of Unicode signs', /[\u25a0-\u27bf\u2197\u22ee‹›]|>\s*[×−]\s*</],
-  ['Dialog in place of the element', /<dialog\b/],
+  ['Dialog in place of the element', /<dialog[\s>]/],
   ['Popover in place of the attribute', /\bpopover=/],
 ])('pages use %s', (_, pattern) => {
   const found = modules.filter(({ path, text }) => !path.startsWith('src/ui/design/') && pattern.test(withoutComments(text)))

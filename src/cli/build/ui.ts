@@ -38,7 +38,6 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   for (const [name, content] of [[styleName, css] as const, ...fonts]) writeFileSync(join(assets, name), content)
   // The browser would otherwise find the typeface only when it lays out the first text
   const font = [...fonts.keys()].find((name) => name.startsWith('geist-latin-wght'))!
-  copyFileSync(join(sources, 'ui/style.css'), join(assets, 'zz-old.css')) // OLD
   // Compresses as strongly as possible, which would take too long while a user waits
   for (const name of [styleName, ...output.map(({ fileName }) => fileName)])
     writeFileSync(join(assets, `${name}.gz`), gzipSync(readFileSync(join(assets, name)), { level: 9 }))
@@ -46,7 +45,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   // Addresses are relative. So pages work behind any prefix or proxy, as long as they are one level below the root
   for (const name of icons) copyFileSync(join(sources, 'ui/icons', name), join(target, name))
   const page = (serves: string): string =>
-    `<!doctype html><html lang="en" data-serves="${serves}"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Promhive</title><link rel="icon" href="favicon.svg"><link rel="preload" href="assets/${font}" as="font" crossorigin><link rel="stylesheet" href="assets/zz-old.css"><link rel="stylesheet" href="assets/${styleName}"><script type="module" src="assets/${main}"></script></head><body></body></html>\n`
+    `<!doctype html><html lang="en" data-serves="${serves}"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Promhive</title><link rel="icon" href="favicon.svg"><link rel="preload" href="assets/${font}" as="font" crossorigin><link rel="stylesheet" href="assets/${styleName}"><script type="module" src="assets/${main}"></script></head><body></body></html>\n`
   writeFileSync(join(target, 'index.html'), page('prometheus'))
   writeFileSync(join(target, 'alertmanager.html'), page('alertmanager'))
 }

@@ -1,5 +1,6 @@
 // Controls that choose among values, and the text filter of lists.
 import { Search, type IconNode } from 'lucide'
+import { countText } from '../text.ts'
 import { Button } from './button.tsx'
 import styles from './choices.module.css'
 import { classes } from './classes.ts'
@@ -69,7 +70,7 @@ export const Chips = ({ chips, chosen, choose, waits = false }: ChipsProps) => (
   <span class={styles.chips} role="group" aria-label="Filter by state">
     {chips.map(({ value, name, count }) => (
       <Button key={value} aria-pressed={chosen.includes(value)} onClick={() => choose(value)}>
-        {name} <b>{waits ? null : count}</b>
+        {name} <b>{waits || count === null ? null : countText(count)}</b>
       </Button>
     ))}
   </span>

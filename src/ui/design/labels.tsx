@@ -21,8 +21,7 @@ export const MetricName = ({ name }: { name: string }) =>
 export function Long({ text, most = 300 }: { text: string; most?: number }) {
   const [isOpen, setOpen] = useState(false)
   // If only a few more characters are missing, they take no more room than the button
-  if (text.length < most * 1.5) return <>{text}</>
-  if (isOpen) return <span class={styles.whole}>{text}</span>
+  if (isOpen || text.length < most * 1.5) return <>{text}</>
   return (
     <>
       {text.slice(0, most)}

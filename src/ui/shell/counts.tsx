@@ -1,4 +1,5 @@
 // Shows the numbers of alerts, of failed targets and sites, and of unresponsive nodes in the navigation, with links to them.
+import { Globe, type IconNode } from 'lucide'
 import { serves } from '../navigation/address.ts'
 import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
 import { isReliable, type LoadedApi, useApiState } from '../server/load.ts'
@@ -12,6 +13,8 @@ import styles from './counts.module.css'
 type Mark = Readonly<{
   page: string
   kind: StateKind
+  /** Instead of the state's icon. */
+  icon?: IconNode
   link: string
   /** Description for one, and for several. */
   what: readonly [string, string]
@@ -27,7 +30,7 @@ const marks: readonly Mark[] = [
   { page: 'alerts', kind: 'warning', link: 'alerts?state=firing', what: ['firing warning', 'firing warnings'], count: (counts) => firing(counts, 'warning') }, // prettier-ignore
   { page: 'alerts', kind: 'waiting', link: 'alerts?state=pending', what: ['pending alert', 'pending alerts'], count: ({ pending }) => pending }, // prettier-ignore
   { page: 'targets', kind: 'bad', link: 'targets?health=down', what: ['target is down', 'targets are down'], count: ({ targetsDown }) => targetsDown }, // prettier-ignore
-  { page: 'targets', kind: 'bad', link: 'targets?health=down', what: ['site is down', 'sites are down'], count: ({ sitesDown }) => sitesDown }, // prettier-ignore
+  { page: 'targets', kind: 'bad', icon: Globe, link: 'targets?health=down', what: ['site is down', 'sites are down'], count: ({ sitesDown }) => sitesDown }, // prettier-ignore
   { page: 'cluster', kind: 'bad', link: 'cluster', what: ['node is unresponsive', 'nodes are unresponsive'], count: ({ nodesSilent }) => nodesSilent }, // prettier-ignore
 ]
 
@@ -48,13 +51,13 @@ export function Counts({ of, counts: loaded }: Props) {
     </span>
   )
   if (!isReliable(loaded)) return own.length > 0 && unknown
-  return own.map(({ count, kind, link, what }) => {
+  return own.map(({ count, kind, icon = stateIcons[kind], link, what }) => {
     const number = count(loaded.answer!.data)
     if (!number) return number === null && unknown
     const text = `${countText(number)} ${what[number === 1 ? 0 : 1]}`
     return (
       <a key={what[0]} class={styles.count} data-state={kind} href={link} title={text} aria-label={text}>
-        <Icon of={stateIcons[kind]} /> {countText(number)}
+        <Icon of={icon} /> {countText(number)}
       </a>
     )
   })

@@ -28,11 +28,17 @@ function findFaults(root) {
   const tolerancePx = 2
   const faults = new Set()
   const pieces = []
+  const isForScreenReaders = (element) =>
+    element !== null &&
+    (getComputedStyle(element).clipPath === 'inset(50%)' ||
+      element.matches('a[href="#content"]') ||
+      isForScreenReaders(element.parentElement))
   const walker = document.createTreeWalker(root, NodeFilter.SHOW_TEXT)
   while (walker.nextNode() !== null) {
     const node = walker.currentNode
     const text = JSON.stringify(node.data.trim())
     if (text === '""' || !node.parentElement.checkVisibility({ visibilityProperty: true })) continue
+    if (isForScreenReaders(node.parentElement)) continue
     const range = document.createRange()
     range.selectNodeContents(node)
     for (const { left, right, top, bottom } of range.getClientRects()) {
@@ -40,7 +46,7 @@ function findFaults(root) {
       const room = (bottom - top) * 0.15
       const box = { left, right, top: top + room, bottom: bottom - room }
       for (let outer = node.parentElement; outer !== null; outer = outer.parentElement) {
-        const { overflowX, overflowY, textOverflow, display } = getComputedStyle(outer)
+        const { overflowX, overflowY, textOverflow, display, webkitLineClamp } = getComputedStyle(outer)
         const edge = outer.getBoundingClientRect()
         // Flex and grid containers ignore `text-overflow`
         const hasEllipsis = textOverflow === 'ellipsis' && !/flex|grid/.test(display)
@@ -50,11 +56,13 @@ function findFaults(root) {
         ]) {
           if (overflow === 'visible') continue
           const isCut = box[start] < edge[start] - tolerancePx || box[end] > edge[end] + tolerancePx
-          if (isCut && !/auto|scroll/.test(overflow) && !(hasEllipsis && start === 'left')) faults.add(`${text} is clipped`)
+          if (isCut && !/auto|scroll/.test(overflow) && !(start === 'left' ? hasEllipsis : webkitLineClamp !== 'none'))
+            faults.add(`${text} is clipped`)
           box[start] = Math.max(box[start], edge[start])
           box[end] = Math.min(box[end], edge[end])
         }
-        if (box.right <= box.left || box.bottom <= box.top) break
+        // The elements around a popover or dialog do not clip it
+        if (box.right <= box.left || box.bottom <= box.top || outer.matches(':popover-open, :modal')) break
       }
       if (box.right <= box.left || box.bottom <= box.top) continue
       const frame = root.getBoundingClientRect()
