@@ -43,6 +43,7 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
       config: '{}',
       flags: ['--web.enable-dashboard-editing', '--web.enable-remote-write-receiver', '--storage.workers=1'],
     })
+    browser = await startBrowser()
     server = await home.start()
     const nowMs = Date.now()
     const body = encodeV1([
@@ -51,7 +52,6 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
     ])
     const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
     expect((await fetch(`${server.url}/api/v1/write`, { method: 'POST', headers, body: compressed(body) })).status).toBe(204)
-    browser = await startBrowser()
     page = await browser.newPage({ viewport: { width: 1440, height: 900 } })
     page.setDefaultTimeout(20_000)
     page.on('pageerror', (error) => errors.push(String(error)))
@@ -243,6 +243,7 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
 
   it('adds a text in a second row, and moves, collapses and deletes rows', async () => {
     const titles = () => page.locator('[data-row]').evaluateAll((rows) => rows.map((row) => row.dataset.title))
+    await page.emulateMedia({ colorScheme: 'dark' })
     await button('Add a row').click()
     await eventually(() => field('Title').inputValue()).toBe('Row 2')
     await field('Title').fill('Notes')
@@ -268,5 +269,16 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
       { title: 'Row 1', collapsed: true, gridPos: { y: 9 }, panels: [rate, failures, heat, table].map((title) => ({ title })) },
     ])
     expect(await page.locator('[data-panel]').count()).toBe(1)
+  })
+
+  it.each([
+    [{ decimals: 21 }, 'more than 20'],
+    [{ style: 'constructor' }, 'one of lines, area, bars, points'],
+    [{ thresholds: Array(1001).fill({ color: 'red', value: 1 }) }, 'more than 1000 items'],
+  ])('refuses a setting that is out of range: %#', async (change, reason) => {
+    const body = JSON.stringify({ text: '', edits: [{ kind: 'panel', path: 'panels/0', ...change }] })
+    const headers = { 'Content-Type': 'application/json' }
+    const response = await fetch(`${server.url}/api/promhive/dashboard/draft`, { method: 'POST', headers, body })
+    expect([response.status, await response.text()]).toEqual([400, expect.stringContaining(reason)])
   })
 })
