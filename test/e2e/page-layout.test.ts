@@ -121,7 +121,7 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
     const { x, y, width, height } = await graph.boundingBox()
     await page.evaluate(() => (window.known = new WeakSet(document.querySelectorAll('*'))))
     const findTooltip = () =>
-      [...document.querySelectorAll('main *')].find(
+      [...document.querySelectorAll('body *')].find(
         (one) => !window.known.has(one) && one.innerText && getComputedStyle(one).pointerEvents === 'none',
       )
     const faults = []
