@@ -1,4 +1,4 @@
-// Dashboards in a real browser, against a real server. With UPDATE=1 the pictures of docs/web.md are taken anew.
+// Dashboards in a real browser, against a real server.
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
@@ -58,9 +58,6 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
 
   const tile = (title: string) => page.getByRole('region', { name: title, exact: true })
   const settled = (): Promise<void> => panelsSettled(page)
-  const picture = async (name: string): Promise<void> => {
-    if (process.env['UPDATE'] === '1') await page.screenshot({ path: join(root, 'docs/images', name) })
-  }
 
   it('draws every kind of panel, and a closed row asks nothing until it is opened', async () => {
     const asked: string[] = []
@@ -81,7 +78,6 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
     }))
       // prettier-ignore
       await tile(title).locator(inside).first().waitFor()
-    await picture('web-dashboard.png')
     expect(asked.some((url) => url.includes('4711'))).toBe(false)
     await page.getByRole('button', { name: 'Closed' }).click()
     await tile('Inside').getByText('4711').waitFor()

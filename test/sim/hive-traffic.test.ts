@@ -1,5 +1,5 @@
 // Counts what the nodes of a simulated hive send in one round of the chart's rules, while each scrapes 20 targets.
-// NODES=3,10,30 prints the table of docs/performance.md.
+// NODES=3,10,30 prints a table of the traffic.
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
