@@ -1,24 +1,77 @@
+# Four images with the same program; docs/containers.md describes them.
+#   docker build -t promhive .                                    every command; user 1000, data in /data
+#   docker build -t promhive-prometheus --target prometheus .     in place of prom/prometheus; also `alertmanager` and `pushgateway`
 FROM node:24-slim AS build
 WORKDIR /promhive
-COPY . .
-# as the user and with the Node that will run it: compiled code is kept by both
-RUN npm ci --ignore-scripts --no-audit --no-fund && chown -R node:node .
-USER node
-RUN node src/cli/build/main.js
+COPY package.json package-lock.json .npmrc ./
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY LICENSE tsconfig.json ./
+COPY protocols protocols
+COPY cluster cluster
+COPY actors actors
+COPY src src
+# Without the other sources, the program runs its build (src/cli/build/inputs.js)
+RUN node src/cli/build/main.js && mkdir /program \
+  && cp -r --parents package.json LICENSE dist src/cli/*.js src/cli/build/inputs.js src/ports/node/*.js /program
 
-FROM node:24-slim
+FROM node:24-slim AS program
+# The owner may replace the compiled code in dist/ if it does not suit the processor
+COPY --from=build --chown=node:node /program /promhive
+COPY --chown=node:node examples /promhive/examples
+COPY image /promhive/image
+ARG VERSION=0.5.0
+ARG REVISION=""
+# Prometheus' images call the group 65534 `nobody`, and Debian calls it `nogroup`
+RUN groupadd --non-unique --gid 65534 nobody \
+  && chown node:node /promhive && chmod -R a+rX /promhive/image && chmod a+x /promhive/image/launcher.sh \
+  && for name in promhive prometheus alertmanager pushgateway promtool amtool wget kill; do \
+    ln -sf /promhive/image/launcher.sh "/bin/$name"; \
+  done \
+  && cd /promhive && node -e "const manifest = { ...require('./package.json'), promhive: { revision: process.env.REVISION } }; \
+    fs.writeFileSync('package.json', JSON.stringify(manifest, null, 2))"
+# MALLOC_ARENA_MAX: as in src/cli/allocator.js, which would otherwise start the program a second time
+# PROMHIVE_CONTAINER: servers check that their data is in a volume (src/cli/container-storage.ts)
+ENV MALLOC_ARENA_MAX=2 PROMHIVE_CONTAINER=1
+LABEL org.opencontainers.image.title="Promhive" \
+  org.opencontainers.image.description="Prometheus, Alertmanager and Pushgateway as one program" \
+  org.opencontainers.image.licenses="Apache-2.0" \
+  org.opencontainers.image.version="$VERSION" \
+  org.opencontainers.image.revision="$REVISION"
+
+# The next three have the user, paths, port and command of the image that they replace. Users are numbers, so that Kubernetes can check
+# `runAsNonRoot`.
+FROM program AS prometheus
+RUN install -d -o nobody -g nobody -m 775 /prometheus /etc/prometheus \
+  && install -o nobody -g nobody -m 644 /promhive/image/prometheus.yml /etc/prometheus
+USER 65534
+WORKDIR /prometheus
+VOLUME /prometheus
+EXPOSE 9090
+ENTRYPOINT ["/bin/prometheus"]
+CMD ["--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]
+
+FROM program AS alertmanager
+RUN install -d -o nobody -g nobody -m 775 /alertmanager /etc/alertmanager \
+  && install -o nobody -g nobody -m 644 /promhive/examples/compose/alertmanager.yml /etc/alertmanager
+USER 65534
+WORKDIR /alertmanager
+VOLUME /alertmanager
+EXPOSE 9093
+ENTRYPOINT ["/bin/alertmanager"]
+CMD ["--config.file=/etc/alertmanager/alertmanager.yml", "--storage.path=/alertmanager"]
+
+FROM program AS pushgateway
+RUN install -d -o nobody -g nobody -m 775 /pushgateway
+USER 65534
+WORKDIR /pushgateway
+EXPOSE 9091
+ENTRYPOINT ["/bin/pushgateway"]
+
+# The default, so it must be the last. A new volume gets the owner of the directory at which it is mounted.
+FROM program AS promhive
+RUN install -d -o node -g node /data /prometheus /alertmanager /pushgateway
+USER 1000
 WORKDIR /promhive
-COPY --from=build --chown=node:node /promhive/package.json /promhive/LICENSE ./
-COPY --from=build --chown=node:node /promhive/dist dist
-COPY --from=build --chown=node:node /promhive/examples examples
-COPY --from=build --chown=node:node /promhive/src/cli/*.js src/cli/
-COPY --from=build --chown=node:node /promhive/src/cli/build/inputs.js src/cli/build/inputs.js
-COPY --from=build --chown=node:node /promhive/src/ports/node/*.js src/ports/node/
-RUN mkdir -p /data && chown node:node /data
-USER node
-# As in src/cli/allocator.js, which would otherwise start the program a second time
-ENV MALLOC_ARENA_MAX=2
 VOLUME /data
 EXPOSE 9090
-ENTRYPOINT ["node", "src/cli/promhive.js"]
-CMD ["serve", "--config.file=examples/prometheus.yml", "--storage.tsdb.path=/data"]
+ENTRYPOINT ["/bin/promhive"]

@@ -1,6 +1,10 @@
 # A hive: three nodes of Promhive on three nats-servers, with two Alertmanager peers, beside a node exporter and Grafana.
 #   docker compose up
-#   http://localhost:9090, :9091 and :9092 are the nodes, which give the same answers; http://localhost:3000 is Grafana
+#   http://localhost:9090, :9091 and :9092   the nodes, which give the same results
+#   http://localhost:9093 and :9094          the Alertmanagers
+#   http://localhost:3000                    Grafana; the first login is admin with the password admin
+# Only this machine reaches these ports. Before you publish them to others, set up logins (docs/access.md), and change each
+# --web.external-url, from which the links in notifications are made. For a single server, see docs/containers.md.
 x-nats: &nats
   image: nats:2-alpine
   restart: unless-stopped
@@ -9,16 +13,23 @@ x-nats: &nats
 x-promhive: &promhive
   build: .
   restart: unless-stopped
+  # A node hands over its work and writes snapshots before it ends
+  stop_grace_period: 2m
 x-node: &node
   <<: *promhive
-  # The first node founds the hive, with the existing samples in its volume.
-  depends_on: { promhive: { condition: service_healthy } }
-  command: &serve
+  command:
     - serve
     - --config.file=/etc/promhive/prometheus.yml
+    - --config.auto-reload
     - --storage.tsdb.path=/data
-    - --web.enable-lifecycle
+    - --web.external-url=http://localhost:9090
     - --cluster.nats=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
+  healthcheck: { test: [CMD, promhive, tool, check, ready], interval: 10s, timeout: 15s, start_period: 5m }
+  # The first node founds the hive, with the existing samples in its volume.
+  depends_on: { promhive: { condition: service_healthy } }
+x-alertmanager: &alertmanager
+  <<: *promhive
+  healthcheck: { test: [CMD, promhive, tool, check, ready, '--url=http://localhost:9093'], interval: 10s, timeout: 15s, start_period: 1m }
 
 services:
   nats-1:
@@ -36,52 +47,58 @@ services:
 
   # The name of a node is its host name, which is the same after the container is created again. `hive` resolves to any of the nodes.
   promhive:
-    <<: *promhive
-    command: *serve
+    <<: *node
     hostname: promhive-1
     networks: { default: { aliases: [promhive-1, hive] } }
-    ports: ['9090:9090']
+    ports: ['127.0.0.1:9090:9090']
     volumes: ['data:/data', './examples/compose:/etc/promhive:ro']
     depends_on:
       nats-1: { condition: service_healthy }
       nats-2: { condition: service_healthy }
       nats-3: { condition: service_healthy }
-    healthcheck:
-      test: [CMD, node, -e, "fetch('http://localhost:9090/-/ready').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
-      interval: 5s
-      retries: 60
   promhive-2:
     <<: *node
     hostname: promhive-2
     networks: { default: { aliases: [hive] } }
-    ports: ['9091:9090']
+    ports: ['127.0.0.1:9091:9090']
     volumes: ['data-2:/data', './examples/compose:/etc/promhive:ro']
   promhive-3:
     <<: *node
     hostname: promhive-3
     networks: { default: { aliases: [hive] } }
-    ports: ['9092:9090']
+    ports: ['127.0.0.1:9092:9090']
     volumes: ['data-3:/data', './examples/compose:/etc/promhive:ro']
 
   # Two peers: both receive every alert, and one of them notifies.
   alertmanager:
-    <<: *promhive
-    command: [alertmanager, --config.file=/etc/promhive/alertmanager.yml, --storage.path=/data, '--cluster.peer=alertmanager-2:9094']
-    ports: ['9093:9093']
+    <<: *alertmanager
+    command:
+      - alertmanager
+      - --config.file=/etc/promhive/alertmanager.yml
+      - --storage.path=/data
+      - --web.external-url=http://localhost:9093
+      - --cluster.peer=alertmanager-2:9094
+    ports: ['127.0.0.1:9093:9093']
     volumes: ['alertmanager:/data', './examples/compose:/etc/promhive:ro']
   alertmanager-2:
-    <<: *promhive
-    command: [alertmanager, --config.file=/etc/promhive/alertmanager.yml, --storage.path=/data, '--cluster.peer=alertmanager:9094']
-    ports: ['9094:9093']
+    <<: *alertmanager
+    command:
+      - alertmanager
+      - --config.file=/etc/promhive/alertmanager.yml
+      - --storage.path=/data
+      - --web.external-url=http://localhost:9094
+      - --cluster.peer=alertmanager:9094
+    ports: ['127.0.0.1:9094:9093']
     volumes: ['alertmanager-2:/data', './examples/compose:/etc/promhive:ro']
 
   node-exporter:
-    image: quay.io/prometheus/node-exporter:latest
+    image: quay.io/prometheus/node-exporter:v1.12.1
+    restart: unless-stopped
   grafana:
-    image: grafana/grafana-oss:latest
-    ports: ['3000:3000']
-    environment: { GF_AUTH_ANONYMOUS_ENABLED: 'true', GF_AUTH_ANONYMOUS_ORG_ROLE: Admin, GF_AUTH_DISABLE_LOGIN_FORM: 'true' }
-    volumes: ['./examples/compose/grafana.yml:/etc/grafana/provisioning/datasources/promhive.yml:ro']
+    image: grafana/grafana:12.1.1
+    restart: unless-stopped
+    ports: ['127.0.0.1:3000:3000']
+    volumes: ['grafana:/var/lib/grafana', './examples/compose/grafana.yml:/etc/grafana/provisioning/datasources/promhive.yml:ro']
 
 volumes:
   nats-1: {}
@@ -92,3 +109,4 @@ volumes:
   data-3: {}
   alertmanager: {}
   alertmanager-2: {}
+  grafana: {}

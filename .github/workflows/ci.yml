@@ -34,6 +34,34 @@ jobs:
           apt-get install -y -qq --no-install-recommends python3-pip
       - run: .ci/run
 
+  containers:
+    strategy:
+      fail-fast: false
+      matrix:
+        engine: [docker, podman]
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - name: Use podman behind Docker's API
+        if: matrix.engine == 'podman'
+        run: |
+          systemctl --user start podman.socket
+          {
+            echo "DOCKER_HOST=unix:///run/user/$(id -u)/podman/podman.sock"
+            # Both need Docker itself
+            echo DOCKER_BUILDKIT=0
+            echo TESTCONTAINERS_RYUK_DISABLED=true
+          } >> "$GITHUB_ENV"
+      # The images build the program themselves
+      - run: npm ci --ignore-scripts --no-audit --no-fund
+      - run: npm run test:containers
+
   audit:
     runs-on: ubuntu-latest
     timeout-minutes: 10

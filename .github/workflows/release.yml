@@ -1,4 +1,4 @@
-# For a tag such as v0.3.0: builds and tests the packages and the image, and attaches them to a draft release.
+# For a tag such as v0.3.0: builds and tests the packages and the images, and attaches them to a draft release.
 name: Release
 
 on:
@@ -44,11 +44,16 @@ jobs:
           timeout 60 sh -c 'until sudo promhive tool check ready --url=http://127.0.0.1:9090 --http.config.file=/etc/promhive/client.yml; do sleep 1; done'
           sudo systemctl reload promhive
           sudo apt-get purge -y promhive
-      - name: Build the image
+      - name: Build the images
         run: |
           version=${GITHUB_REF_NAME#v}
-          docker build --tag "promhive:$version" .
-          docker save "promhive:$version" | gzip > "dist-packages/promhive-image-$version.${{ matrix.architecture }}.tar.gz"
+          images=("promhive:$version")
+          docker build --build-arg "REVISION=$GITHUB_SHA" --tag "promhive:$version" .
+          for target in prometheus alertmanager pushgateway; do
+            images+=("promhive-$target:$version")
+            docker build --build-arg "REVISION=$GITHUB_SHA" --target "$target" --tag "promhive-$target:$version" .
+          done
+          docker save "${images[@]}" | gzip > "dist-packages/promhive-image-$version.${{ matrix.architecture }}.tar.gz"
       - run: npm run test:containers
       - if: matrix.architecture == 'amd64'
         run: npm pack --pack-destination=dist-packages

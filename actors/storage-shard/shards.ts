@@ -108,7 +108,7 @@ export class WorkerShards {
       case 'skip':
         this.#startBehindBlocks(this.#of(given.shard))
         this.#noteSkip(this.#of(given.shard))
-        this.#of(given.shard).skip(given.until)
+        this.#of(given.shard).skip(given.until, given.cause)
         send({ kind: 'applied', offsets: Float64Array.of(given.shard, given.until, 0), refusals: null })
         return
       case 'regressed':

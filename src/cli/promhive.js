@@ -9,6 +9,12 @@ if (isNewEnough(process.versions.node)) restartWithFewArenas()
 // Go programs ignore these signals, which scripts send to rotate logs. Node would open its debugger for SIGUSR1, and end for the others
 for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM']) process.on(signal, () => {})
 
+// The kernel discards a signal for process 1 of a container unless it has a handler. So until a command has its own, end as others would
+if (process.pid === 1) {
+  for (const [signal, exitCode] of Object.entries({ SIGINT: 130, SIGTERM: 143 }))
+    process.on(signal, () => process.listenerCount(signal) === 1 && process.exit(exitCode))
+}
+
 const isLaunched = process.env['PROMHIVE_LAUNCHED'] !== undefined
 if (isLaunched) {
   // Set by newer-node.js, whose process the user knows. If that process is killed, this one must end as well

@@ -22,10 +22,11 @@ it('a stored format changes only with the version', async () => {
   expect(isNewer(neededVersion, version)).toBe(false)
 })
 
-it('the lock file, the chart, the changelog and the docs have the version of the package', () => {
+it('the lock file, the chart, the image, the changelog and the docs have the version of the package', () => {
   const lock = JSON.parse(read('package-lock.json'))
   expect([lock.version, lock.packages[''].version]).toEqual([version, version])
   expect(read('charts/promhive/Chart.yaml').match(/^(version|appVersion): .*/gm)).toEqual([`version: ${version}`, `appVersion: ${version}`])
+  expect(/^ARG VERSION=(.*)/m.exec(read('Dockerfile'))[1]).toBe(version)
   expect(/^## (.*)/m.exec(read('CHANGELOG.md'))[1]).toBe(version)
   const pages = [
     'docs/exporters.md',

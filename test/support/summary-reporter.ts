@@ -18,7 +18,8 @@ export default class SummaryReporter implements Reporter {
           skipped.push(`skipped  ${module.relativeModuleId} > ${test.fullName}${note}`)
         }
       }
-      if (module.errors().length > 0) failed++
+      // A failed `beforeAll` or `afterAll` is an error of its file or suite, whose tests count as skipped or passed
+      for (const suite of [module, ...module.children.allSuites()]) if (suite.errors().length > 0) failed++
     }
     for (const line of skipped) console.log(line)
     if (process.argv.includes('--project=quick')) {

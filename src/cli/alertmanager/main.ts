@@ -11,6 +11,7 @@ import { AlertmanagerServer } from '../../server/alertmanager/server.ts'
 import { alertmanagerSettings } from '../../server/alertmanager/settings.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { memoryLimit } from '../../ports/node/memory-limit.ts'
+import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
 
 export async function alertmanager(argv: readonly string[]): Promise<number> {
@@ -38,6 +39,7 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     compileLimit.bytesMax = clientBytes(limitBytes, 'requests')
     server = new AlertmanagerServer(alertmanagerSettings(flags, features, limitBytes / 2, limitBytes), logger)
     logger.info({ version: buildInfo.version, node: process.version, config: flags['config.file'] }, 'Starting Alertmanager')
+    warnOfTemporaryStorage(flags['storage.path'], logger)
     for (const [flag, why] of parsed.needless) logger.info({ flag, why }, 'This flag has no effect here')
     onShutdownSignal((signal) => {
       logger.info({ signal }, 'Received shutdown signal, exiting gracefully...')

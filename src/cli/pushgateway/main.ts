@@ -11,6 +11,7 @@ import { memoryLimit } from '../../ports/node/memory-limit.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import { PushgatewayServer } from '../../server/pushgateway/server.ts'
+import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
 
 export async function pushgateway(argv: readonly string[]): Promise<number> {
@@ -36,6 +37,7 @@ export async function pushgateway(argv: readonly string[]): Promise<number> {
     ended.resolve()
   })
   try {
+    if (flags['persistence.file'] !== '') warnOfTemporaryStorage(flags['persistence.file'], logger)
     await server.start()
     logger.info({ address: server.addresses.join(', '), version: buildInfo.version }, 'Pushgateway is ready')
     setSmallHeapFlags()

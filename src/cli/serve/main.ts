@@ -26,6 +26,7 @@ import type { Loaded } from '../../server/prometheus/configuration.ts'
 import type { Server as PrometheusServer } from '../../server/prometheus/server.ts'
 import { actedOnFlags, checkIsAlone, checkPartsRun, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
 import { storageWorker } from '../../server/storage/storage-worker.ts'
+import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
 import { workersOf } from './workers.ts'
 
@@ -87,6 +88,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     checkPartsRun(settings)
     checkIsAlone(settings)
     logger.info({ version: buildInfo.version, node: process.version, config: settings.configFile }, 'Starting Promhive')
+    warnOfTemporaryStorage(settings.dataDirectory, logger)
     const hasFallback = settings.flags['config.fallback-path'] !== ''
     loaded = hasFallback ? configFiles.loadFirst(() => loadUsable(settings, configFiles)) : loadConfiguration(settings)
     access = await serverAccess(settings, () => member?.hive.membership.table.secret ?? null, logger)

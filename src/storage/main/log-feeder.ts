@@ -170,7 +170,7 @@ export class LogFeeder {
           return void this.#join(owner, log, shard, last)
         }
         if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
-          send(owner, { kind: 'skip', shard, until: why.first - 1 })
+          send(owner, { kind: 'skip', shard, until: why.first - 1, cause: 'partialReplica' })
           this.#follow(owner, log, shard, why.first)
           return
         }
@@ -195,7 +195,7 @@ export class LogFeeder {
           this.recordsCorrupt++
         }
         logger.error({ shard, log: logDirectory, until, ...why }, 'records of the log are damaged: the shard continues after them')
-        send(owner, { kind: 'skip', shard, until })
+        send(owner, { kind: 'skip', shard, until, cause: 'damage' })
         this.#follow(owner, log, shard, until + 1)
       },
       () => outbox.room(),

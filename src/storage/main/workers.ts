@@ -322,7 +322,7 @@ export class StorageWorkers {
       held.log = inLog
       held.applied = inLog - 1
       // the skip marks the records of earlier logs as missing, and must precede the snapshot that `replaced` writes
-      this.#send(running, { kind: 'skip', shard, until: inLog - 1 })
+      this.#send(running, { kind: 'skip', shard, until: inLog - 1, cause: 'partialReplica' })
       this.#send(running, { kind: 'replaced', shard, first: inLog })
     }
     await this.#feeder.catchUp(running, shard, opened)

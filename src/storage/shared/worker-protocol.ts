@@ -97,10 +97,12 @@ export type MaintainResponse = Readonly<{
 
 export type WorkerRecord = Readonly<{ shard: number; offset: number; publisher: number; sequence: number; bytes: Uint8Array }>
 
+export type SkipCause = 'damage' | 'partialReplica'
+
 export type ToWorker =
   | Readonly<{ kind: 'records'; records: readonly WorkerRecord[] }>
-  /** Records up to and including `until` are lost, because the log is damaged: the shard skips them. */
-  | Readonly<{ kind: 'skip'; shard: number; until: number }>
+  /** The shard skips the records up to and including `until`: the log is damaged, or a partial replica begins after them. */
+  | Readonly<{ kind: 'skip'; shard: number; until: number; cause: SkipCause }>
   /** The log has lost records that the shard has applied: new records get the offsets after `last`. */
   | Readonly<{ kind: 'regressed'; shard: number; last: number }>
   /** A new log has replaced the one before: it begins at offset `first`, after all records that the shard has now. */

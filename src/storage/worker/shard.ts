@@ -31,6 +31,7 @@ import { publisherEpochs, replaces, successorOf } from '../shared/publishers.ts'
 import { OverLimitList, superseded } from '../shared/refusals.ts'
 import { resolved } from '../shared/ledger.ts'
 import type { LedgerEntry } from '../shared/manifest-file.ts'
+import type { SkipCause } from '../shared/worker-protocol.ts'
 
 interface Publisher extends PublisherRefs {
   lastSequence: number
@@ -83,8 +84,8 @@ export class Shard {
   retiring: Set<number> | null = null
   /** Offset of the last record that was not skipped. */
   #lastRecord = 0
-  /** Whether dropped samples have been logged since the last skip. */
-  #hasWarnedOfLack = false
+  /** Whether samples with unknown refs are still to be logged: once after each loss of records. */
+  #logsUnknownRefs = true
   /**
    * Samples before this time may be missing from this replica. Infinity after a skip, until the next record that was not spooled sets it.
    */
@@ -150,9 +151,9 @@ export class Shard {
     if (oldestMs < Infinity) this.#arrivals.note(offset, oldestMs)
     for (let i = 0; i < counts.length; i++) this.totals[i]! += counts[i]! - before[i]!
     const unknown = counts[counted.unknownRef]! - before[counted.unknownRef]!
-    if (unknown > 0 && !this.#hasWarnedOfLack) {
+    if (unknown > 0 && this.#logsUnknownRefs) {
       // unknown refs are expected after a gap or a replaced log, because writers that have exited cannot announce their series again
-      this.#hasWarnedOfLack = true
+      this.#logsUnknownRefs = false
       this.#log.error(
         { shard: this.id, offset, samples: unknown },
         'samples are dropped whose series were announced in records that are gone: their writers announce them again',
@@ -208,9 +209,10 @@ export class Shard {
    * Skips records that the log has lost. A single lost record may have announced refs, whose samples are then rejected. Two may have
    * released a ref and reassigned it, so all refs are then forgotten until they are announced again.
    */
-  skip(until: number): void {
+  skip(until: number, cause: SkipCause = 'damage'): void {
     this.applied = until
-    this.#hasWarnedOfLack = false
+    // Nothing is lost if a partial replica does not know a series: the in-sync replicas, which are down, store its samples when they return
+    this.#logsUnknownRefs = cause === 'damage'
     this.lacksUntilMs = Infinity
     if (until - this.#lastRecord >= 2) this.forgetRefs()
   }
@@ -249,6 +251,8 @@ export class Shard {
     this.#lastRecord = state.applied
     this.log = state.log
     this.lacksUntilMs = state.lacksUntilMs ?? -Infinity
+    // A gap from before the restart is no new loss
+    this.#logsUnknownRefs = this.lacksUntilMs === -Infinity
     this.#arrivals = new Arrivals(state.arrivals)
     this.minTime = state.minTime
     this.maxTime = state.maxTime

@@ -4,8 +4,23 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
 
+const { services } = parse(readFileSync(join(import.meta.dirname, '../../../docker-compose.yml'), 'utf8'), { merge: true })
+
+it.each(Object.entries(services))('%s is reachable only from this machine, and its image has a version', (_, { ports = [], image }) => {
+  expect(ports.filter((port) => !port.startsWith('127.0.0.1:'))).toEqual([])
+  if (image !== undefined) expect(image).toMatch(/:v?\d/)
+})
+
+it('links in notifications lead to a published port', () => {
+  const servers = Object.values(services).filter(({ build }) => build !== undefined)
+  for (const { command } of servers) {
+    const port = /--web\.external-url=http:\/\/localhost:(\d+)/.exec(command.join(' '))?.[1]
+    const target = servers.find(({ ports }) => ports[0].startsWith(`127.0.0.1:${port}:`))
+    expect(target?.command[0]).toBe(command[0])
+  }
+})
+
 it('no two services build the same image tag', () => {
-  const { services } = parse(readFileSync(join(import.meta.dirname, '../../../docker-compose.yml'), 'utf8'), { merge: true })
   // Without `image`, Compose derives the tag from the name of the service
   const tags = Object.entries(services).flatMap(([name, { build, image }]) => (build === undefined ? [] : [image ?? `project-${name}`]))
   expect(tags.length).toBeGreaterThan(0)

@@ -170,12 +170,12 @@ describe('a gap in the log', () => {
 
   // prettier-ignore
   it.each([
-    ['trimmed records are lost', trimmed, undefined, ['skip 3', '4'], [2, 0]],
-    ['a damaged record is lost', damaged, undefined, ['2', 'skip 3', '4'], [1, 1]],
-    ['records that no node has are lost', trimmed, {}, ['skip 3', '4'], [2, 0]],
-    ['a partial replica begins where the log does', trimmed, { isPartial: yes }, ['skip 3', '4'], [0, 0]],
+    ['trimmed records are lost', trimmed, undefined, ['skip 3 damage', '4'], [2, 0]],
+    ['a damaged record is lost', damaged, undefined, ['2', 'skip 3 damage', '4'], [1, 1]],
+    ['records that no node has are lost', trimmed, {}, ['skip 3 damage', '4'], [2, 0]],
+    ['a partial replica begins where the log does', trimmed, { isPartial: yes }, ['skip 3 partialReplica', '4'], [0, 0]],
     ['a replica that is copied anew stops', trimmed, { isCopiedAnew: yes }, ['caughtUp'], [0, 0]],
-    ['damage is a loss for these too', damaged, { isPartial: yes, isCopiedAnew: yes }, ['2', 'skip 3', '4'], [1, 1]],
+    ['damage is a loss for these too', damaged, { isPartial: yes, isCopiedAnew: yes }, ['2', 'skip 3 damage', '4'], [1, 1]],
   ])('%s', async (_, fault, others, expected, losses) => {
     const world = await feeding({ records: 4, applied: 1, others })
     await fault(world)
@@ -188,7 +188,7 @@ describe('a gap in the log', () => {
     const world = await feeding({ records: 4, others: { mayWait: yes } })
     damaged(world)
     await world.feeder.resume(world.owner, 0)
-    expect(await world.received()).toEqual(['caughtUp', '1,2', 'skip 3'])
+    expect(await world.received()).toEqual(['caughtUp', '1,2', 'skip 3 damage'])
   })
 
   it.each([

@@ -233,6 +233,18 @@ describe('a clock check', () => {
   })
 })
 
+it.each([
+  ['damage', 1],
+  ['partialReplica', 0],
+])('after a skip for %s, samples of unknown series are logged %i times, and not again after a restart', (cause, errors) => {
+  const parts = startParts()
+  parts.shard.skip(5, cause)
+  for (const timeMs of [1, 2]) expect(applyNext(parts.shard, { samples: [[0, timeMs]] }).counts[counted.unknownRef]).toBe(1)
+  expect(parts.logged).toHaveLength(errors)
+  const { shard, logged } = restarted(parts)
+  expect([applyNext(shard, { samples: [[0, 3]] }).counts[counted.unknownRef], logged]).toEqual([1, []])
+})
+
 describe('announcements', () => {
   const names = 'abcdefghijkl'.split('')
   it('beyond a limit are refused unless they are exempt, also after a restart', () => {

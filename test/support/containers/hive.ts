@@ -1,54 +1,67 @@
 // A hive in containers: the image that the Dockerfile makes, each node with a host of its own, and a network that can be cut.
 import type { StartedNetwork, StartedTestContainer } from 'testcontainers'
-
-/** Loaded on first use, because it takes a second and most runs skip these tests. */
-const testcontainers = () => import('testcontainers')
-
-const root = `${import.meta.dirname}/../../..`
-/** One that is there already, in place of what the Dockerfile makes. */
-const built = process.env['PROMHIVE_IMAGE']
+import { buildImage, engine, testcontainers } from './engine.ts'
 
 export class ContainerHive {
   readonly #network: StartedNetwork
+  readonly #image: string
+  readonly #config: string
+  /** The nats-server, and then the nodes. */
   readonly #running: StartedTestContainer[] = []
-  readonly #nodes: readonly string[]
 
-  private constructor(network: StartedNetwork, nodes: readonly string[]) {
+  private constructor(network: StartedNetwork, image: string, config: string) {
     this.#network = network
-    this.#nodes = nodes
+    this.#image = image
+    this.#config = config
   }
 
-  /** A nats-server and as many nodes, which are called node-0, node-1 and so on. */
+  /** A nats-server and `size` nodes. */
   static async start(config: string, size: number): Promise<ContainerHive> {
     const { GenericContainer, Network, Wait } = await testcontainers()
-    const image = built === undefined ? await GenericContainer.fromDockerfile(root).build('promhive', { deleteOnExit: false }) : null
-    const names = Array.from({ length: size }, (_, number) => `node-${number}`)
-    const hive = new ContainerHive(await new Network().start(), names)
+    const image = await buildImage()
+    const hive = new ContainerHive(await new Network().start(), image, config)
     try {
       const nats = new GenericContainer('nats:2-alpine').withCommand(['--jetstream', '--store_dir=/data']).withNetworkAliases('nats')
-      hive.#running.push(await nats.withNetwork(hive.#network).withWaitStrategy(Wait.forLogMessage('Server is ready')).start())
-      for (const name of names) {
-        const node = (image ?? new GenericContainer(built!))
-          .withCommand([
-            'serve',
-            '--config.file=/promhive.yml',
-            '--storage.tsdb.path=/data',
-            '--cluster.nats=nats://nats:4222',
-            '--cluster.shards=4',
-            '--web.enable-remote-write-receiver',
-          ]) // prettier-ignore
-          .withCopyContentToContainer([{ content: config, target: '/promhive.yml' }])
-          .withNetwork(hive.#network)
-          .withNetworkAliases(name)
-          .withHostname(name)
-          .withWaitStrategy(Wait.forLogMessage('Server is ready'))
-        hive.#running.push(await node.start())
-      }
+      // On podman, Testcontainers waits for every port that the image exposes
+      nats.withExposedPorts(4222, 6222, 8222).withWaitStrategy(Wait.forLogMessage('Server is ready'))
+      hive.#running.push(await nats.withNetwork(hive.#network).start())
+      while (hive.size < size) await hive.join()
     } catch (thrown) {
       await hive.close()
       throw thrown
     }
     return hive
+  }
+
+  get size(): number {
+    return this.#running.length - 1
+  }
+
+  /** Starts another node. Nodes are called node-0, node-1 and so on. */
+  async join(): Promise<void> {
+    const { GenericContainer, Wait } = await testcontainers()
+    const name = `node-${this.size}`
+    const node = new GenericContainer(this.#image)
+      .withCommand([
+        '--config.file=/promhive.yml',
+        '--cluster.nats=nats://nats:4222',
+        '--cluster.shards=4',
+        '--web.enable-remote-write-receiver',
+        '--web.enable-admin-api',
+      ])
+      .withCopyContentToContainer([{ content: this.#config, target: '/promhive.yml' }])
+      .withNetwork(this.#network)
+      .withNetworkAliases(name)
+      .withHostname(name)
+      .withExposedPorts(9090)
+      .withWaitStrategy(Wait.forLogMessage('Server is ready'))
+    this.#running.push(await node.start())
+  }
+
+  /** Runs `promhive cluster` in a node's container. */
+  async command(node: number, ...words: readonly string[]): Promise<void> {
+    const { exitCode, output } = await this.#container(node).exec(['promhive', 'cluster', ...words])
+    if (exitCode !== 0) throw new Error(`promhive cluster ${words.join(' ')}: ${output}`)
   }
 
   /**
@@ -73,17 +86,17 @@ export class ContainerHive {
   }
 
   async mend(node: number): Promise<void> {
-    await (await this.#link()).connect({ Container: this.#container(node).getId(), EndpointConfig: { Aliases: [this.#nodes[node]!] } })
+    await (await this.#link()).connect({ Container: this.#container(node).getId(), EndpointConfig: { Aliases: [`node-${node}`] } })
   }
 
   /** Ends a node as a crash does. */
   async kill(node: number): Promise<void> {
-    const { container } = await (await testcontainers()).getContainerRuntimeClient()
+    const { container } = await engine()
     await container.getById(this.#container(node).getId()).kill()
   }
 
   async revive(node: number): Promise<void> {
-    const { container } = await (await testcontainers()).getContainerRuntimeClient()
+    const { container } = await engine()
     await container.getById(this.#container(node).getId()).start()
   }
 
@@ -97,7 +110,7 @@ export class ContainerHive {
   }
 
   async #link() {
-    const { network } = await (await testcontainers()).getContainerRuntimeClient()
+    const { network } = await engine()
     return network.getById(this.#network.getId())
   }
 }

@@ -1,0 +1,110 @@
+#!/bin/sh
+# Every command of the images is a link to this script, which acts on the name of the link. For a server, it adds the flags for the
+# configuration and the data directory if they are missing: a container's arguments replace those of its image as a whole.
+set -eu
+home=/promhive
+# Until `run` replaces these handlers
+trap 'exit 143' TERM
+trap 'exit 130' INT
+
+# has_flag NAME ARGUMENT…
+has_flag() {
+  wanted=$1
+  shift
+  for word; do
+    case $word in "--$wanted" | "--$wanted="*) return 0 ;; esac
+  done
+  return 1
+}
+
+is_agent() {
+  for word; do
+    case $word in --agent | --storage.agent.*) return 0 ;; esac
+  done
+  return 1
+}
+
+# has_data DIRECTORY: of Promhive, Prometheus or Alertmanager
+has_data() {
+  for path in "$1"/promhive "$1"/wal "$1"/*/meta.json "$1"/nflog "$1"/silences; do
+    if [ -e "$path" ]; then return 0; fi
+  done
+  return 1
+}
+
+# volume_for UPSTREAM_VOLUME: prints the volume for the data, or nothing if the user has chosen another working directory
+volume_for() {
+  if [ "$PWD" = "$1" ]; then
+    echo "$1"
+  elif [ "$PWD" = "$home" ]; then
+    if mountpoint -q "$1" && ! has_data /data; then echo "$1"; else echo /data; fi
+  fi
+}
+
+# data_directory VOLUME NUMBER_OF_FLAGS
+# Prometheus' images use the volume itself without flags, and data/ in it with flags. If only one of these has data, it stays in use.
+data_directory() {
+  if [ "$1" = /data ]; then usual=/data other=/data; elif [ "$2" = 0 ]; then usual=$1 other=$1/data; else usual=$1/data other=$1; fi
+  if has_data "$other" && ! has_data "$usual"; then echo "$other"; else echo "$usual"; fi
+}
+
+# run ARGUMENT…: of Node
+# The kernel discards a signal for process 1 unless it has a handler, and Node needs some time before it can install one. So this
+# script remains process 1 and passes signals on.
+run() {
+  if [ $$ != 1 ]; then exec node "$@"; fi
+  # A background command would read from /dev/null
+  { node "$@" <&3 3<&- & } 3<&0
+  child=$!
+  for signal in TERM INT HUP QUIT; do trap "kill -$signal $child 2>/dev/null || true" "$signal"; done
+  while :; do
+    # A signal ends `wait` too
+    wait "$child" && status=0 || status=$?
+    kill -0 "$child" 2>/dev/null || exit "$status"
+  done
+}
+
+# run_server COMMAND UPSTREAM_NAME DATA_FLAG ARGUMENT…
+run_server() {
+  command=$1 upstream=$2 data_flag=$3
+  shift 3
+  flag_count=$#
+  volume=$(volume_for "/$upstream")
+  if [ "$PWD" = "$home" ] && [ "$volume" = "/$upstream" ] && [ ! -w "$volume" ]; then
+    echo "promhive: user $(id -u) cannot write to $volume. For a volume of prom/$upstream, use the image" \
+      "from \`docker build --target $upstream\`, or run this image as user 65534" >&2
+  fi
+
+  # The program's own defaults are data/ and data-agent/ in the working directory, where the user may have mounted something
+  if [ -z "$volume" ]; then
+    :
+  elif is_agent "$@"; then
+    has_flag storage.agent.path "$@" || [ -e data-agent ] || set -- "--storage.agent.path=$volume/data-agent" "$@"
+  elif ! has_flag "$data_flag" "$@" && [ ! -e "$home/data" ]; then
+    set -- "--$data_flag=$(data_directory "$volume" "$flag_count")" "$@"
+  fi
+
+  config=/etc/$upstream/$upstream.yml
+  # Release 0.4 named this file in its default command, so users may have mounted their own there
+  if [ ! -e "$config" ] && [ "$flag_count" = 0 ]; then config=$home/examples/$upstream.yml; fi
+  if ! has_flag config.file "$@" && [ ! -e "$upstream.yml" ] && [ -e "$config" ]; then set -- "--config.file=$config" "$@"; fi
+  run "$home/src/cli/promhive.js" "$command" "$@"
+}
+
+case ${0##*/} in
+  prometheus) set -- serve "$@" ;;
+  alertmanager | pushgateway | amtool) set -- "${0##*/}" "$@" ;;
+  promtool) set -- tool "$@" ;;
+  wget) run "$home/image/wget.js" "$@" ;;
+  # For `docker exec NAME kill -HUP 1`: the base image has `kill` only as a command of the shell
+  kill) kill "$@" && exit || exit ;;
+esac
+
+[ $# -gt 0 ] || set -- serve
+case $1 in
+  -h | --help) ;;
+  serve) shift && run_server serve prometheus storage.tsdb.path "$@" ;;
+  -*) run_server serve prometheus storage.tsdb.path "$@" ;;
+  alertmanager) shift && run_server alertmanager alertmanager storage.path "$@" ;;
+esac
+run "$home/src/cli/promhive.js" "$@"

@@ -1,0 +1,35 @@
+// Warns if a server in one of Promhive's images keeps its data where it would be lost with the container.
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { ifUsable } from '../base/file-errors.ts'
+import type { Logger } from '../base/logger.ts'
+
+/** @param path of the data, which need not exist yet. */
+export function warnOfTemporaryStorage(path: string, logger: Logger): void {
+  // Set by the Dockerfile. Other containers, such as those of LXC, may last as long as a machine
+  if (process.env['PROMHIVE_CONTAINER'] !== '1') return
+  let existing = resolve(path)
+  while (!existsSync(existing)) existing = dirname(existing)
+  const storage = ifUsable(() => temporaryStorage(realpathSync(existing), readFileSync('/proc/self/mountinfo', 'utf8')))
+  if (typeof storage === 'string')
+    logger.warn({ path: resolve(path), storage }, 'The data will be lost with this container: mount a named or persistent volume for it')
+}
+
+/**
+ * The kind of storage that holds a path, if it does not outlast the container; otherwise null.
+ * @param path absolute and without links. @param mountinfo see proc_pid_mountinfo(5).
+ */
+export function temporaryStorage(path: string, mountinfo: string): string | null {
+  let holder = { source: '', mountPoint: '/', type: '' }
+  for (const [, source, escaped, type] of mountinfo.matchAll(/^\S+ \S+ \S+ (\S+) (\S+) .*? - (\S+)/gm)) {
+    const mountPoint = escaped!.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8)))
+    const holds = `${path}/`.startsWith(`${mountPoint}/`)
+    if (holds && mountPoint.length >= holder.mountPoint.length) holder = { source: source!, mountPoint, type: type! }
+  }
+  if (holder.mountPoint === '/') return "the container's own files"
+  if (holder.type === 'tmpfs') return 'memory'
+  if (/\/kubernetes\.io~empty-dir\//.test(holder.source)) return 'an emptyDir volume'
+  // An engine creates such a volume for the image's VOLUME if nothing is mounted there. The next container gets a new one
+  if (/\/volumes\/[0-9a-f]{64}(\/_data)?$/.test(holder.source)) return 'an anonymous volume'
+  return null
+}
