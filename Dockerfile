@@ -21,8 +21,8 @@ COPY --chown=node:node examples /promhive/examples
 COPY image /promhive/image
 ARG VERSION=0.5.0
 ARG REVISION=""
-# Prometheus' images call the group 65534 `nobody`, and Debian calls it `nogroup`
-RUN groupadd --non-unique --gid 65534 nobody \
+# As in Prometheus' images, `nobody` is also a group, and has its files, such as .aws/, in /home
+RUN groupadd --non-unique --gid 65534 nobody && usermod --home /home nobody \
   && chown node:node /promhive && chmod -R a+rX /promhive/image && chmod a+x /promhive/image/launcher.sh \
   && for name in promhive prometheus alertmanager pushgateway promtool amtool wget kill; do \
     ln -sf /promhive/image/launcher.sh "/bin/$name"; \

@@ -26,7 +26,7 @@ is_agent() {
 
 # has_data DIRECTORY: of Promhive, Prometheus or Alertmanager
 has_data() {
-  for path in "$1"/promhive "$1"/wal "$1"/*/meta.json "$1"/nflog "$1"/silences; do
+  for path in "$1"/promhive "$1"/wal "$1"/*/meta.json "$1"/nflog* "$1"/silences*; do
     if [ -e "$path" ]; then return 0; fi
   done
   return 1

@@ -59,13 +59,17 @@ describe.skipIf(skipped !== '')(`docker-compose.yml ${skipped}`, () => {
     expect(firstLog.match(/See you next time/g)).toHaveLength(nodes.length)
     await compose('down')
 
+    // The other nodes wait for the first one, which meanwhile lacks some shards. How long that takes depends on the machine
+    await compose('up', '--wait', 'promhive')
+    const isPartial = async () => (await compose('logs', 'promhive')).includes('has created a partial replica')
+    await until('the first node has partial replicas', isPartial, 90_000, 2_000)
     await up()
     for (const node of nodes) {
       expect(await query(node, '{job="node"}[1h]', beforeMs)).toEqual(samples)
       expect(await query(node, 'up[1h]', beforeMs)).toEqual(ups)
     }
     const log = firstLog + (await compose('logs', ...nodes, ...alertmanagers))
-    writeFileSync('/tmp/h-image-compose.log', log)
+    console.log('NOTFOUND', await compose('exec', '-T', 'promhive', 'sh', '-c', 'wget -qO- localhost:9090/metrics | grep series_not_found'))
     expect(log.split('\n').filter((line) => /level=ERROR|will be lost/.test(line))).toEqual([])
   })
 })

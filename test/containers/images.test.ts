@@ -26,7 +26,7 @@ async function serve(image, options) {
 
 async function alertmanager(image, options) {
   const server = await run(image, options)
-  await server.untilLogged('Completed loading')
+  await server.untilLogged('Listening on')
   await until('it is ready', () => server.output('wget -q --spider http://localhost:9093/-/ready'), 30_000, 300)
   return server
 }
@@ -45,7 +45,7 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
       expect(await oldSample(server)).toContain('=> 7')
       expect((await api(server, 'status/config')).yaml).toContain('job_name: mine')
       expect((await api(server, 'status/buildinfo')).revision).toBe(revision)
-      expect(await server.output('echo $(id -u):$(id -g) $PWD')).toBe('65534:65534 /prometheus')
+      expect(await server.output('echo $(id -u):$(id -g) $PWD $HOME')).toBe('65534:65534 /prometheus /home')
       await server.output('wget --no-verbose --tries=1 --spider http://localhost:9090/-/healthy')
       await server.output('/bin/promtool check ready')
       await server.output('promtool check config /dev/stdin </etc/prometheus/prometheus.yml')
@@ -170,16 +170,18 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
     expect(await server.log()).toMatch(new RegExp(`${lost}.*${storage}`))
   })
 
-  describe('SIGTERM', () => {
-    const withoutNats = ['serve', '--storage.tsdb.path=/data', '--cluster.nats=nats://127.0.0.1:1']
-
-    it('ends a server at once after its container has started', async () => {
-      expect(await (await run(images.promhive, { command: withoutNats })).stop()).toBe(143)
+  describe('SIGTERM during the start', () => {
+    it('ends a server whose container has only just started', async () => {
+      // 0 if the start was quicker than the engine
+      expect([143, 0]).toContain(await (await run(images.promhive)).stop())
     })
 
-    it.each([['/bin/promhive'], ['node', 'src/cli/promhive.js']])('ends a server that waits for NATS, run by %s', async (...entrypoint) => {
-      const server = await run(images.promhive, { entrypoint, command: withoutNats })
-      await server.untilLogged('Starting Promhive')
+    it.each(['promhive', 'node src/cli/promhive.js'])('ends `%s` as process 1 while NATS does not respond', async (program) => {
+      const nats = `node -e "net.createServer(() => console.log('connected')).listen(4222, () => fs.writeFileSync('/tmp/up', ''))"`
+      const flags = '--storage.tsdb.path=/data --cluster.nats=nats://127.0.0.1:4222'
+      const script = `${nats} & until [ -e /tmp/up ]; do sleep 0.1; done; exec ${program} ${flags}`
+      const server = await run(images.promhive, { entrypoint: ['sh'], command: ['-c', script] })
+      await server.untilLogged('connected')
       expect(await server.stop()).toBe(143)
     })
   })

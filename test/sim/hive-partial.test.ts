@@ -75,3 +75,17 @@ it.each(
   expect(workload.broken).toEqual([])
   world.end()
 })
+
+it('after all nodes were stopped, one that starts alone does not report dropped samples, and none is missing', { timeout }, async () => {
+  const { world, workload, whole, readOld } = await hiveWithShortLogs('trimmed')
+  for (const name of ['c', 'b', 'a']) await world.run(world.stopNode(name))
+  world.startNode('a')
+  await world.clock.advance(30_000)
+  for (const name of ['b', 'c']) world.startNode(name)
+  await world.clock.advance(30_000)
+  const logged = (text) => world.log.filter((line) => line.includes(text))
+  expect(logged('has created a partial replica')).not.toEqual([])
+  expect(logged('samples are dropped')).toEqual([])
+  expect([await readOld(), workload.broken]).toEqual([whole, []])
+  world.end()
+})
