@@ -69,7 +69,6 @@ describe.skipIf(skipped !== '')(`docker-compose.yml ${skipped}`, () => {
       expect(await query(node, 'up[1h]', beforeMs)).toEqual(ups)
     }
     const log = firstLog + (await compose('logs', ...nodes, ...alertmanagers))
-    console.log('NOTFOUND', await compose('exec', '-T', 'promhive', 'sh', '-c', 'wget -qO- localhost:9090/metrics | grep series_not_found'))
     expect(log.split('\n').filter((line) => /level=ERROR|will be lost/.test(line))).toEqual([])
   })
 })
