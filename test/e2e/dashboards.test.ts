@@ -9,7 +9,7 @@ import { buildUiIfStale } from '../support/build.ts'
 import { Exporter } from '../support/exporter.ts'
 import { missingPrograms, until } from '../support/processes.ts'
 import { hostileDashboard, sampleDashboard } from '../support/dashboards/samples.ts'
-import { root, ServerHome, type Server } from '../support/server.ts'
+import { ServerHome, type Server } from '../support/server.ts'
 
 const missing = missingPrograms('chromium')
 
