@@ -161,7 +161,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   it.each(['hang', 500, 401])('shows in the header that its requests fail: %s', async (fault) => {
     await page.clock.install()
     await open('config')
-    await page.getByLabel('1 firing alert').waitFor()
+    await page.getByRole('link', { name: '1 firing alert' }).waitFor()
     await page.route(ofHeader, (route) => fault === 'hang' || refuse(route, fault))
     await eventually(later).toMatch(fault === 'hang' ? /cannot be reached/ : signs[fault])
     await eventually(later).toMatch(/Alerts\s+\?/)

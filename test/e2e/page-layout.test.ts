@@ -84,9 +84,11 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
         quiet = pending.size === 0 ? quiet + 1 : 0
       }
     }
-    /** @param part what lies above the page on purpose, and is therefore checked by itself. */
-    const check = async (state, part = page.locator('body')) => {
+    /** @param part what lies above the page on purpose, and is therefore checked by itself. Default: a dialog or popover, if open. */
+    const check = async (state, part) => {
       await settled()
+      const layer = page.locator('dialog[open], :popover-open').last()
+      part ??= (await layer.count()) > 0 ? layer : page.locator('body')
       const name = `${paths.indexOf(path)}-${path.split('?')[0]}-${state}-${width}`.replace(/\W+/g, '-')
       expect.soft(await textFaults(part), name).toEqual([])
       expect.soft(await page.evaluate(() => document.documentElement.scrollWidth), name).toBeLessThanOrEqual(width)
@@ -103,10 +105,9 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
     const open = async (button, state) => {
       await button.click()
       await settled()
-      const layer = page.locator('dialog[open], :popover-open').last()
-      const isLayer = (await layer.count()) > 0
+      const isLayer = (await page.locator('dialog[open], :popover-open').count()) > 0
       if (!isLayer) await page.evaluate(() => scrollTo(0, 0))
-      await check(state, isLayer ? layer : undefined)
+      await check(state)
       if (isLayer) await page.keyboard.press('Escape')
     }
     return { page, check, open, settled, [Symbol.asyncDispose]: () => page.close() }

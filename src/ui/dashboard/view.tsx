@@ -19,13 +19,16 @@ import { DashboardMenu, MarksControl, RefreshControl } from './controls.tsx'
 import styles from './dashboard-view.module.css'
 import { useDisplayMode } from './display-mode.ts'
 import { Panels, type ToolsOf } from './grid.tsx'
+import { later } from './later.tsx'
 import { followed } from './links.ts'
 import { loadFirstBodies } from './panels/body.tsx'
 import { linkAttributes } from './panels/data-links.tsx'
 import { sharedLink } from './share.ts'
-import { VariableControl } from './variables/control.tsx'
 import { dependentsOf, useVariables } from './variables/state.ts'
 import { readable, shownText, type Scope } from './variables/variables.ts'
+
+// Needed only when the values of the variables have arrived
+const VariableControl = later(async () => (await import('./variables/control.tsx')).VariableControl)
 
 type Props = Readonly<{
   dashboard: DashboardData
