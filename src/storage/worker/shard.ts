@@ -33,6 +33,9 @@ import { resolved } from '../shared/ledger.ts'
 import type { LedgerEntry } from '../shared/manifest-file.ts'
 import type { SkipCause } from '../shared/worker-protocol.ts'
 
+/** A gap that ends further behind a shard's newest sample is over: all writers have long announced their series again. */
+const recentGapMsMax = 3_600_000
+
 interface Publisher extends PublisherRefs {
   lastSequence: number
 }
@@ -229,6 +232,8 @@ export class Shard {
     this.log = first
     this.applied = first - 1
     this.#lastRecord = first - 1
+    // Announcements may be lost with the previous log, unless this is a new partial replica, which has just skipped that log
+    if (this.lacksUntilMs !== Infinity) this.#logsUnknownRefs = true
   }
 
   /** The time of the oldest sample that arrived after the given offset. */
@@ -251,8 +256,8 @@ export class Shard {
     this.#lastRecord = state.applied
     this.log = state.log
     this.lacksUntilMs = state.lacksUntilMs ?? -Infinity
-    // A gap from before the restart is no new loss
-    this.#logsUnknownRefs = this.lacksUntilMs === -Infinity
+    // Unknown refs from a recent gap are no new loss. `lacksUntilMs` stays set for good, so an old gap must not hide later losses
+    this.#logsUnknownRefs = this.lacksUntilMs < state.maxTime - recentGapMsMax || this.lacksUntilMs === -Infinity
     this.#arrivals = new Arrivals(state.arrivals)
     this.minTime = state.minTime
     this.maxTime = state.maxTime

@@ -245,6 +245,20 @@ it.each([
   expect([applyNext(shard, { samples: [[0, 3]] }).counts[counted.unknownRef], logged]).toEqual([1, []])
 })
 
+it.each([
+  ['the log is replaced', 2, true],
+  ['the gap is hours old', 3 * 3_600_000, false],
+])('after a gap and a restart, dropped samples are logged again if %s', (_, newestMs, isReplaced) => {
+  const parts = startParts()
+  parts.shard.skip(5, 'damage')
+  applyNext(parts.shard, { ...first, appendedMs: 1 })
+  applyNext(parts.shard, { samples: [[0, newestMs]], appendedMs: newestMs })
+  const { shard, logged } = restarted(parts)
+  if (isReplaced) shard.follow(100)
+  for (const ms of [1, 2]) applyNext(shard, { samples: [[1, newestMs + ms]] })
+  expect(logged).toHaveLength(1)
+})
+
 describe('announcements', () => {
   const names = 'abcdefghijkl'.split('')
   it('beyond a limit are refused unless they are exempt, also after a restart', () => {
