@@ -91,13 +91,24 @@ run_server() {
   run "$home/src/cli/promhive.js" "$command" "$@"
 }
 
+# run_kill ARGUMENT…: the shell's `kill` knows HUP, but not SIGHUP as BusyBox does
+run_kill() {
+  for word; do
+    shift
+    case $word in -SIG* | SIG*) word=${word%%SIG*}${word#*SIG} ;; esac
+    set -- "$@" "$word"
+  done
+  kill "$@"
+  exit
+}
+
 case ${0##*/} in
   prometheus) set -- serve "$@" ;;
   alertmanager | pushgateway | amtool) set -- "${0##*/}" "$@" ;;
   promtool) set -- tool "$@" ;;
   wget) run "$home/image/wget.js" "$@" ;;
   # For `docker exec NAME kill -HUP 1`: the base image has `kill` only as a command of the shell
-  kill) kill "$@" && exit || exit ;;
+  kill) run_kill "$@" ;;
 esac
 
 [ $# -gt 0 ] || set -- serve

@@ -50,7 +50,7 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
       await server.output('/bin/promtool check ready')
       await server.output('promtool check config /dev/stdin </etc/prometheus/prometheus.yml')
       expect((await server.exec('wget -q --spider http://localhost:9090/-/nothing')).exitCode).toBe(1)
-      await server.output('/bin/kill -HUP 1')
+      await server.output('/bin/kill -HUP 1 && /bin/kill -SIGHUP 1 && /bin/kill -s SIGHUP 1 && ! /bin/kill -SIGHUP 99999')
       await server.untilLogged('Completed loading of configuration file')
       expect(await server.log()).not.toContain(lost)
       expect(await server.stop()).toBe(0)
