@@ -1,6 +1,6 @@
 // The actor for one route of Alertmanager's routing tree. It groups alerts by the route's `group_by` labels, and flushes each group to the
 // notification pipeline: first after `group_wait`, then every `group_interval`. A group that is empty after a flush is removed.
-import type { Alert, AlertIdentity } from '../../src/alerting/alerts/alert.ts'
+import { isResolved, type Alert } from '../../src/alerting/alerts/alert.ts'
 import { alertGrouped } from '../../src/alerting/events/event-data.ts'
 import type { EventRecorder } from '../../src/alerting/events/recorder.ts'
 import type { Decisions } from '../../src/alerting/notifying/decisions.ts'
@@ -84,8 +84,9 @@ export class RouteActor implements RouteWork {
     for (const [entry, alerts] of this.#joined) {
       const { group } = entry
       if (group.dueMs === Infinity) pipeline.chooseKey(group)
-      const identities = alerts.map(({ identity }): AlertIdentity => identity)
-      decisions.note(group.key, 'joined', nowMs, identities)
+      // Senders repeat a resolved alert for 15 minutes, and each flush removes it from its group again
+      const firing = alerts.filter((alert) => !isResolved(alert, nowMs)).map(({ identity }) => identity)
+      if (firing.length > 0) decisions.note(group.key, 'joined', nowMs, firing)
       if (events !== null) for (const alert of alerts) events.record(alertGrouped(group, alert, nowMs))
       if (group.dueMs === Infinity) this.#begin(entry, alerts, nowMs)
     }

@@ -17,7 +17,7 @@ import { ownAlertmanager } from './server/where-alertmanagers-are.ts'
 import { useApiState, useLoadState } from './server/load.ts'
 import { LoadBoundary } from './parts/load-boundary.tsx'
 import { Notice } from './design/notice.tsx'
-import { followLink } from './navigation/links.ts'
+import { followLink, restoreScrolling } from './navigation/links.ts'
 import styles from './main.module.css'
 
 /** The title of this server. */
@@ -134,5 +134,6 @@ applyTheme()
 followOldLink()
 addEventListener('hashchange', followOldLink)
 addEventListener('click', followLink)
+addEventListener('popstate', restoreScrolling)
 if (may('read')) render(<App />, document.body)
 else void import('./shell/no-access.tsx').then(({ NoAccess }) => render(<NoAccess />, document.body))

@@ -88,6 +88,15 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     expect(await page.getByRole('group', { name: 'pod' }).count()).toBe(0)
   })
 
+  it('confirms a copy and keeps the focus without the clipboard API, which needs TLS', async () => {
+    await open()
+    await page.evaluate('navigator.clipboard.writeText = undefined')
+    await page.getByRole('button', { name: 'More actions' }).click()
+    await page.getByRole('button', { name: 'Copy link' }).press('Enter')
+    await page.locator('button:focus', { hasText: 'Copied' }).waitFor()
+    expect(await page.evaluate('navigator.clipboard.readText()')).toContain('uid=details&from=')
+  })
+
   it('copies a link with absolute times, and downloads CSV', async () => {
     await open()
     await page.getByRole('button', { name: 'More actions' }).click()

@@ -149,7 +149,7 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     await page.goto(site.received.slack[0].attachments[0].title_link)
     await page.waitForURL(address)
     await eventually(text).toMatch(
-      /Pending\n[^]*Firing\n[^]*was deployed: 1\.41 → 1\.42[^]*Resolved\n[^]*Afterwards[^]*TargetDown began to fire/,
+      /Pending\n[^]*Firing\n[^]*was deployed: 1\.41 → 1\.42[^]*Resolved\n[^]*Afterwards[^]*TargetDown started firing/,
     )
     const figure = (time) => shown(time).split(' ').toReversed().join('\n')
     expect(await text()).toContain(`Fired\n${figure(first.startsAt)}\nResolved\n${figure(first.endsAt)}\nValue\n0\n`)
@@ -253,7 +253,7 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     await page.waitForURL(/receiver=chat/)
     await eventually(count).toBe(2)
     await page.getByRole('listitem').getByRole('link', { name: 'Slow' }).click()
-    await eventually(text).toMatch(/Sent by\s+another server[^]*DiskFull.* began to fire[^]*Elsewhere at that time[^]*db1/)
+    await eventually(text).toMatch(/Sent by\s+another server[^]*DiskFull.* started firing[^]*Elsewhere at that time[^]*db1/)
     expect(await page.locator('a[href^="javascript"]').count()).toBe(0)
     await inspect('incident-posted')
 

@@ -117,10 +117,10 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
     const page = await open('large', 'overview')
     await eventually(() => rowsOf(page)).toHaveLength(10)
     expect((await rowsOf(page)).slice(0, 5)).toEqual([
-      ['app:9100', 'down'],
-      ['never-seen', 'down'],
+      ['app:9100', 'Down'],
+      ['never-seen', 'Down'],
       ['web-77.example.org:9100', '25%', '40%', '97% /var/lib/postgresql'],
-      ['dead-sender', 'no data'],
+      ['dead-sender', 'No data'],
       [addresses[3], '25%', '40%', '85% /var/lib/postgresql'],
     ])
     const marks = machinesOn(page).locator('td [data-state]')
@@ -143,7 +143,7 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
     await eventually(async () =>
       (await rowsOf(page)).map((cells) => [/team=\w+/.exec(cells[0])[0], cells[1], cells[0].endsWith('TargetDown')]),
     ).toEqual([
-      ['team=small', 'down', true],
+      ['team=small', 'Down', true],
       ['team=large', '25%', false],
     ])
     await machinesOn(page).getByRole('link', { name: addresses[3] }).first().click()
@@ -159,7 +159,7 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
     const percent = expect.stringMatching(/\d%/)
     // A container may have no disk but its overlay
     const running = [expect.any(String), percent, percent, expect.stringMatching(/\d%|–/)]
-    await eventually(() => rowsOf(page)).toEqual([[`${addresses[3]} TargetDown`, 'down'], running, running, running, running])
+    await eventually(() => rowsOf(page)).toEqual([[`${addresses[3]} TargetDown`, 'Down'], running, running, running, running])
     await expectUsable(page, 'machines-5')
     for (const [address, count] of [
       [addresses[0], 1],

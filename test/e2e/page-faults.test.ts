@@ -203,10 +203,10 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
 
   it('lists sites, and does not count a dead one as up', async () => {
     await open('overview')
-    await eventually(() => section('Sites').innerText()).toMatch(/down\s+\S+blog\s+HTTP 503\s+up\s+\S+shop/)
+    await eventually(() => section('Sites').innerText()).toMatch(/Down\s+\S+blog\s+HTTP 503\s+Up\s+\S+shop/)
     await eventually(() => page.getByRole('region', { name: 'Summary' }).innerText()).toMatch(/1 site down[^]*Sites down\s+1 of 2/)
     await open('targets')
-    await eventually(text).toMatch(/Sites\s+down\s+\S+blog[^]*2 of 2 scraped\s+site down\s+\S+blog/)
+    await eventually(text).toMatch(/Sites\s+Down\s+\S+blog[^]*2 of 2 scraped\s+Site down\s+\S+blog/)
     expect(await page.getByText('site down').count()).toBe(1)
     await pictures('dead-site')
   })

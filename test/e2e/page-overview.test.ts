@@ -87,6 +87,7 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await page.reload()
     await eventually(headline).toMatch('The state is unknown')
     expect(await texts(region('Summary').getByRole('link', { name: 'Targets down' }))).toEqual(['Targets down ?'])
+    expect(await region('Summary').innerText()).not.toContain('Numbers are current')
     await page.unroute(/targets\/overview/)
   })
 
@@ -101,7 +102,7 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await eventually(() => texts(tiles)).toEqual(['Alerts firing 1', 'Targets down 1 of 3', 'Sites down 0 of 1', 'Series scraped 1,234'])
     await eventually(() => texts(region('Services').locator('tbody tr'))).toEqual(['shop $1 100/s 8% 500 ms'])
     await eventually(() => texts(region('Machines').locator('tbody tr'))).toEqual(['web-1:9100 25% 40% 85% /data'])
-    await eventually(() => texts(region('Sites').getByRole('listitem'))).toEqual(['up shop.example.org 125 ms'])
+    await eventually(() => texts(region('Sites').getByRole('listitem'))).toEqual(['Up shop.example.org 125 ms'])
     await eventually(() => texts(region('Recent changes').getByRole('listitem'))).toEqual([
       expect.stringMatching(/^TargetDown started firing db-1:81 /),
       expect.stringMatching(/^db-1:81 .* backup /),
@@ -122,6 +123,22 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
       await eventually(() => valueAt(place, share)).toBe(value)
     await screenshot(page, 'overview-values')
     await expectAccessible(page)
+  })
+
+  it('moves the focus to the next page, and returns to the scroll position of the link', async () => {
+    const size = page.viewportSize()
+    await page.setViewportSize({ ...size, height: 300 })
+    await page.goto(`${server.url}/overview`)
+    await region('Services').locator('tbody tr').waitFor()
+    const link = region('Machines').getByRole('link', { name: 'web-1:9100' })
+    await link.focus()
+    expect(await page.evaluate('scrollY')).toBeGreaterThan(300)
+    await link.press('Enter')
+    await page.getByRole('heading', { name: 'Machine', exact: true }).waitFor()
+    expect(await page.evaluate('[document.activeElement.tagName, scrollY]')).toEqual(['MAIN', 0])
+    await page.goBack()
+    await eventually(async () => (await link.boundingBox()).y).toSatisfy((y) => y >= 0 && y < 300)
+    await page.setViewportSize(size)
   })
 
   it('reads the range of old links to Explore, zooms by dragging, and takes the range along', async () => {

@@ -198,5 +198,16 @@ describe.skipIf(missing !== '')(`time picker${missing === '' ? '' : ` (${missing
     await open('&g1.expr=vector(2)')
     await choose('Last 2 days')
     await expectShown('Last 2 days', 'Last hour')
+    // The range that the other panel has kept was not chosen
+    await page.getByText('step 15 s').waitFor()
+    await page.getByRole('navigation').getByRole('link', { name: 'Explore' }).click()
+    await page.waitForURL(/explore\?from=now-2d/)
+  })
+
+  it('says which time an empty table is about, since its range may have come from another page', async () => {
+    await open()
+    await choose('Yesterday')
+    await page.goto(`${server.url}/query?g0.expr=nothing&g0.tab=table`)
+    await page.getByText('at 2026-03-29 23:59:59').waitFor()
   })
 })

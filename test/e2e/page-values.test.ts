@@ -162,7 +162,7 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
     await page.getByRole('link', { name: 'session' }).click()
     const graph = page.locator('[data-plot]')
     await eventually(() => axisOf(graph)).toEqual(expect.arrayContaining(['1 min', '3 min']))
-    expect(await expectLegibleTooltip(graph, graph.locator('[data-tooltip]'), 0.9)).toMatch(/^[\d-]+ [\d:]+ .* 5 min$/)
+    expect(await expectLegibleTooltip(graph, page.getByRole('tooltip'), 0.9)).toMatch(/^[\d-]+ [\d:]+ .* 5 min$/)
   })
 
   it("shows an application's alert beside its machine", async () => {

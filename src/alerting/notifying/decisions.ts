@@ -2,7 +2,7 @@
 import type { AlertIdentity } from '../alerts/alert.ts'
 
 export type DecisionKind =
-  /** Alerts that are new to the group. */
+  /** Firing alerts that are new to the group. */
   | 'joined'
   /** Other peers have the first chance to notify. */
   | 'waiting'

@@ -7,7 +7,7 @@ import { Long } from '../design/labels.tsx'
 import { List } from '../design/list.tsx'
 import { State, type StateKind } from '../design/state.tsx'
 import { acknowledgementOfAlert, quietText, type Known } from '../parts/decisions.tsx'
-import { agoText, capitalized, shortened, timeText, type LabelSet } from '../text.ts'
+import { agoText, shortened, timeText, type LabelSet } from '../text.ts'
 import styles from './alert-row.module.css'
 import type { Fate, SentAlert } from './alerts-of-alertmanager.ts'
 import { levelOf } from './severity.ts'
@@ -31,7 +31,7 @@ function AlertState(status: Status) {
   return (
     <State of={kindOf(status)} icon={icon} isBadge>
       {/* An acknowledged alert still needs work, and its row names who does it */}
-      {capitalized(fate === 'active' || fate === 'acknowledged' ? state : fate)}
+      {fate === 'active' || fate === 'acknowledged' ? state : fate}
     </State>
   )
 }

@@ -18,7 +18,6 @@ const kinds: Readonly<Record<string, readonly [word: string, state: StateKind, i
   deduplicated: ['Already notified', 'off', CheckCheck],
   waiting: ['Waiting', 'waiting'],
   held: ['Held back', 'waiting'],
-  // Not "new alert": a sender repeats a resolved alert, which then joins its group again
   joined: ['Received', 'off', Inbox],
 }
 const kindOf = (decision: string) => kinds[decision] ?? ([capitalized(decision), 'off', undefined] as const)

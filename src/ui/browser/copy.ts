@@ -6,12 +6,16 @@ export async function copyText(text: string): Promise<boolean> {
     await navigator.clipboard.writeText(text)
     return true
   } catch {
+    const focused = document.activeElement
     const field = document.createElement('textarea')
     field.value = text
-    document.body.append(field)
+    field.style.position = 'fixed'
+    // A focus outside of a popover would close it, and nothing outside of a dialog can be selected
+    ;(focused?.closest('dialog, [popover]') ?? document.body).append(field)
     field.select()
     // The only function that works without TLS
     const isCopied = document.execCommand('copy')
+    if (focused instanceof HTMLElement) focused.focus({ preventScroll: true })
     field.remove()
     return isCopied
   }

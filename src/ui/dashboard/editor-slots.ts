@@ -21,6 +21,6 @@ export const RowToolsSlot = ({ row }: Readonly<{ row: number }>): ComponentChild
 
 export function useReportedAnswer(path: string, result: PanelResult | null): void {
   const slots = useContext(EditorSlots)
-  const isSelected = slots?.selectedPath === path
+  const isSelected = slots !== null && slots.selectedPath === path
   useEffect(() => void (isSelected && slots.report(result)), [isSelected, result])
 }

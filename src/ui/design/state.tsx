@@ -1,6 +1,7 @@
 // Shows a state as a word with an icon, because colour alone must not distinguish states.
 import { CircleAlert, CircleCheck, CircleDashed, Clock, TriangleAlert, type IconNode } from 'lucide'
-import type { ComponentChildren } from 'preact'
+import { toChildArray, type ComponentChildren } from 'preact'
+import { capitalized } from '../text.ts'
 import { classes } from './classes.ts'
 import { Icon } from './icon.tsx'
 import styles from './state.module.css'
@@ -12,13 +13,14 @@ type Props = Readonly<{
   of: StateKind
   /** Instead of the state's own icon. */
   icon?: IconNode | undefined
-  /** On a coloured background, for the one state of a row or page. */
+  /** On a coloured background, for the one state of a row or page. Its text gets a capital letter. */
   isBadge?: boolean | undefined
   children: ComponentChildren
 }>
 
 export const State = ({ of, icon = stateIcons[of], isBadge, children }: Props) => (
   <span class={classes(styles.state, isBadge && styles.badge)} data-state={of}>
-    <Icon of={icon} /> {children}
+    <Icon of={icon} />{' '}
+    {isBadge ? toChildArray(children).map((one, i) => (i === 0 && typeof one === 'string' ? capitalized(one) : one)) : children}
   </span>
 )

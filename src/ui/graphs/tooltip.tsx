@@ -1,10 +1,9 @@
 // The values of a graph at the time under the pointer, the largest first.
-import { useLayoutEffect, useRef } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { countText, timeText } from '../text.ts'
 import type { Columns } from './columns.ts'
-import styles from './graph-tooltip.module.css'
 import { colorOf } from './line-colors.ts'
-import { tooltipPosition } from './tooltip-position.ts'
+import { TooltipCard } from './tooltip-card.tsx'
 import { valueText } from './values.ts'
 
 /** A position within `area`, the index of its time, and that of the line that is near it. */
@@ -22,42 +21,33 @@ type Props = Readonly<{
 const rowsMax = 10
 
 export function Tooltip({ pointer, data, only, names, lineStyles, unit }: Props) {
-  const card = useRef<HTMLDivElement>(null)
-  useLayoutEffect(() => {
-    const element = card.current
-    if (element === null) return
-    const place = (): void => {
-      const { left, top } = pointer.area.getBoundingClientRect()
-      const point = { x: left + pointer.leftPx, y: top + pointer.topPx }
-      const { x, y } = tooltipPosition(point, element.getBoundingClientRect(), {
-        width: document.documentElement.clientWidth,
-        height: innerHeight,
-      })
-      element.style.translate = `${Math.round(x)}px ${Math.round(y)}px`
-      element.style.visibility = point.y < 0 || point.y > innerHeight ? 'hidden' : ''
-    }
-    place()
-    addEventListener('scroll', place)
-    return () => removeEventListener('scroll', place)
-  })
+  // After a touch, the tooltip stays, and must follow its graph
+  const [, redraw] = useState({})
+  useEffect(() => {
+    const own = new AbortController()
+    addEventListener('scroll', () => redraw({}), own)
+    return () => own.abort()
+  }, [])
+  const { left, top } = pointer.area.getBoundingClientRect()
+  const point = { x: left + pointer.leftPx, y: top + pointer.topPx }
   const all = data
     .slice(1)
     .flatMap(({ [pointer.at]: value }, line) => (typeof value === 'number' && (only ?? line) === line ? [{ line, value }] : []))
     .sort((a, b) => b.value - a.value)
-  if (all.length === 0) return null
+  if (all.length === 0 || point.y < 0 || point.y > innerHeight) return null
   // The line under the pointer is always among the rows
   const rows = all.filter(({ line }, i) => i < rowsMax || line === pointer.line)
   return (
-    <div ref={card} class={styles.tooltip} data-tooltip aria-hidden="true">
-      <b>{timeText(data[0][pointer.at]! * 1000)}</b>
-      {rows.map(({ line, value }) => (
-        <div key={line} data-nearest={(line === pointer.line && all.length > 1) || undefined}>
-          <i style={{ background: colorOf(lineStyles?.[line]?.color ?? line) }} />
-          <span>{names?.[line]}</span>
-          {valueText(value, unit)}
-        </div>
-      ))}
-      {all.length > rows.length && <span class="quiet">{countText(all.length - rows.length)} more</span>}
-    </div>
+    <TooltipCard
+      pointer={point}
+      title={timeText(data[0][pointer.at]! * 1000)}
+      rows={rows.map(({ line, value }) => ({
+        color: colorOf(lineStyles?.[line]?.color ?? line),
+        name: names?.[line] ?? '',
+        value: valueText(value, unit),
+        isNearest: line === pointer.line,
+      }))}
+      notes={all.length > rows.length ? [`${countText(all.length - rows.length)} more`] : []}
+    />
   )
 }

@@ -5,7 +5,7 @@ import { Icon } from '../design/icon.tsx'
 import { Labels } from '../design/labels.tsx'
 import { List } from '../design/list.tsx'
 import { State } from '../design/state.tsx'
-import { capitalized, shortened } from '../text.ts'
+import { shortened } from '../text.ts'
 import styles from './incident-rows.module.css'
 import { exactClock, incidentLink, lengthOf, stateOf, type Range } from './incident-text.ts'
 import { nowMs } from '../server/clock.ts'
@@ -32,7 +32,7 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
             <li key={id} class={styles.row} data-state={of}>
               <div class={styles.state}>
                 <State of={of} isBadge>
-                  {capitalized(word)}
+                  {word}
                 </State>
               </div>
               <div class={styles.subject}>

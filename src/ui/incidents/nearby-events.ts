@@ -91,7 +91,7 @@ async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
   }
 }
 
-const verbs = { pending: 'became pending', fired: 'began to fire', ended: 'was resolved' }
+const verbs = { pending: 'became pending', fired: 'started firing', ended: 'was resolved' }
 
 function alertEvents(incidents: readonly ListedIncident[], subject: Subject, range: Range): NearbyEvent[] {
   const isInRange = (ms: number | null): ms is number => ms !== null && ms >= range.startMs && ms <= range.endMs

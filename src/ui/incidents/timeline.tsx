@@ -1,10 +1,7 @@
 // The timeline of an incident: its record and the events of its machine, in the order of their times, and then events elsewhere.
-import { Check, Copy } from 'lucide'
-import { useState } from 'preact/hooks'
 import { markdownOf, shortenedTimelineNote } from '../../../protocols/http/incident-text.ts'
 import type { Incident } from '../../../protocols/http/incidents.ts'
-import { copyText } from '../browser/copy.ts'
-import { Button } from '../design/button.tsx'
+import { CopyButton } from '../parts/copy-button.tsx'
 import { hasAlertmanager, showsAlertmanager, useFlags } from '../server/flags.ts'
 import { timeText } from '../text.ts'
 import { EventList, recordedEvents, type ShownEvent } from './event-list.tsx'
@@ -41,7 +38,7 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   }
   return (
     <>
-      <CopyButton text={markdown} />
+      <CopyButton class={styles.copy} isSmall text={markdown} children="Copy as Markdown" />
       <h3 class={styles.phase}>Shortly before</h3>
       <EventList events={before} dayMs={startMs} />
       {before.length === 0 && isComplete && <p class="hint small">No restart, deployment or other alert here in the half hour before.</p>}
@@ -57,20 +54,5 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
         </p>
       ))}
     </>
-  )
-}
-
-function CopyButton({ text }: { text: () => string }) {
-  const [result, setResult] = useState('')
-  const copy = async (): Promise<void> => setResult((await copyText(text())) ? 'Copied' : 'Not allowed')
-  return (
-    <span class={styles.copy}>
-      <span class="hint small" role="status">
-        {result}
-      </span>{' '}
-      <Button icon={result === 'Copied' ? Check : Copy} isSmall onClick={() => void copy()} onBlur={() => setResult('')}>
-        Copy as Markdown
-      </Button>
-    </span>
   )
 }

@@ -15,6 +15,10 @@ export function readAddress(): Address {
 
 const changed = new EventTarget()
 
+let isTraversed = false
+/** Whether the browser's back or forward button has led to the present address. */
+export const isFromHistory = (): boolean => isTraversed
+
 /** Opens the page that an old link stands for, also if the link is entered while a page is open. */
 export function followOldLink(): void {
   const { hash, search } = location
@@ -25,6 +29,7 @@ export function followOldLink(): void {
 }
 
 export function go(page: string, parameters: URLSearchParams = new URLSearchParams(), replace = false): void {
+  isTraversed = false
   const search = parameters.toString()
   const url = search === '' ? page : `${page}?${search}`
   if (replace) history.replaceState(null, '', url)
@@ -43,12 +48,13 @@ export function useAddress(): Address {
   const [address, setAddress] = useState(readAddress)
   useEffect(() => {
     const read = (): void => setAddress(readAddress())
-    addEventListener('popstate', read)
+    const traverse = (): void => ((isTraversed = true), read())
+    addEventListener('popstate', traverse)
     changed.addEventListener('change', read)
     // The effects of children run first, and may have changed the address
     if (readAddress().parameters.toString() !== address.parameters.toString()) read()
     return () => {
-      removeEventListener('popstate', read)
+      removeEventListener('popstate', traverse)
       changed.removeEventListener('change', read)
     }
   }, [])

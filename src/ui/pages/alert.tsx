@@ -17,7 +17,7 @@ import { State } from '../design/state.tsx'
 import { Section } from '../parts/load-boundary.tsx'
 import { useNow } from '../server/clock.ts'
 import { isReliable, useApi, useApiState } from '../server/load.ts'
-import { agoText, capitalized, type LabelSet } from '../text.ts'
+import { agoText, type LabelSet } from '../text.ts'
 import { AlertActions } from './alerts/alert-actions.tsx'
 import { AlertNotifications } from './alerts/alert-notifications.tsx'
 import { Occurrences, occurrenceDays } from './alerts/alert-occurrences.tsx'
@@ -126,11 +126,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   )
   return (
     <>
-      <PageHeader
-        title={name}
-        parent={parent}
-        aside={isStateKnown && <State of={kind} isBadge children={capitalized(state ?? 'not firing')} />}
-      >
+      <PageHeader title={name} parent={parent} aside={isStateKnown && <State of={kind} isBadge children={state ?? 'not firing'} />}>
         <AlertActions {...{ labels, annotations, sent, isAcknowledged }} changed={reload} />
       </PageHeader>
       {rule?.health === 'err' && <Problem text={`Its rule is failing: ${rule.lastError}`} />}

@@ -1,6 +1,6 @@
 // /config: the current configuration.
 import { PageHeader } from '../design/page-header.tsx'
-import { CopyButton } from '../parts/source-code.tsx'
+import { CopyButton } from '../parts/copy-button.tsx'
 import { useApi } from '../server/load.ts'
 import { ConfigView } from './status/config-view.tsx'
 

@@ -22,7 +22,7 @@ import { useAddress } from '../navigation/address.ts'
 import { AlertDashboards } from '../parts/alert-dashboards.tsx'
 import { nowMs, useNow } from '../server/clock.ts'
 import { useApi } from '../server/load.ts'
-import { capitalized, webLink } from '../text.ts'
+import { webLink } from '../text.ts'
 import { AlertActions } from './alerts/alert-actions.tsx'
 import { Card, DetailsLayout, SummaryCard } from './alerts/alert-details.tsx'
 import { alertValue } from './alerts/alert-rows.ts'
@@ -61,7 +61,7 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
   const { of, word } = stateOf(incident)
   const badge = (
     <State of={of} isBadge>
-      {capitalized(word)} {endMs === null ? 'for' : state === 'cleared' ? 'in' : 'after'} {lengthOf(incident, now)}
+      {word} {endMs === null ? 'for' : state === 'cleared' ? 'in' : 'after'} {lengthOf(incident, now)}
     </State>
   )
   const timeline = (

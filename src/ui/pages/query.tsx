@@ -1,7 +1,6 @@
 // /query: panels with one or more expressions each. URLs are compatible with Prometheus: g0.expr, g0.tab, g0.range_input, g0.end_input …; a
 // panel with several expressions repeats g0.expr.
-import { Check, Link, Plus } from 'lucide'
-import { useState } from 'preact/hooks'
+import { Link, Plus } from 'lucide'
 import { go, useAddress } from '../navigation/address.ts'
 import { largest } from '../graphs/extremes.ts'
 import { useLater } from '../navigation/later.ts'
@@ -9,7 +8,7 @@ import { Panel } from './query/query-panel.tsx'
 import { defaultRange, fixedRange, rangeValues, readRange, type PanelValues } from './query/query-range.ts'
 import { Button } from '../design/button.tsx'
 import { PageHeader } from '../design/page-header.tsx'
-import { copyText } from '../browser/copy.ts'
+import { CopyButton } from '../parts/copy-button.tsx'
 import { nowMs } from '../server/clock.ts'
 
 /** Whether the server redirected here from a URL of Prometheus 2, which notifications contain. */
@@ -55,7 +54,7 @@ export default function QueryPage() {
   return (
     <>
       <PageHeader title="Query">
-        <CopyLink panels={panels} />
+        <CopyButton icon={Link} title="A link with the absolute time range" text={() => sharedLink(panels)} children="Copy link" />
       </PageHeader>
       {isLinked && OfAlert !== null && <OfAlert expr={linkedExpr} />}
       {panels.map((panel) => (
@@ -74,20 +73,11 @@ export default function QueryPage() {
   )
 }
 
-/** Copies the URL with the displayed time, because `now` would change until someone opens it. */
-function CopyLink({ panels }: Readonly<{ panels: readonly number[] }>) {
-  const [isCopied, setCopied] = useState(false)
-  const copy = async (): Promise<void> => {
-    const url = new URL(location.href)
-    const now = nowMs()
-    for (const panel of panels)
-      write(url.searchParams, panel, rangeValues(fixedRange(rangeIn(url.searchParams, panel) ?? defaultRange, now), now))
-    setCopied(await copyText(url.href))
-    window.setTimeout(() => setCopied(false), 2_000)
-  }
-  return (
-    <Button icon={isCopied ? Check : Link} title="A link with the absolute time range" onClick={() => void copy()}>
-      {isCopied ? 'Copied' : 'Copy link'}
-    </Button>
-  )
+/** The URL with the displayed time, because `now` would change until someone opens it. */
+function sharedLink(panels: readonly number[]): string {
+  const url = new URL(location.href)
+  const now = nowMs()
+  for (const panel of panels)
+    write(url.searchParams, panel, rangeValues(fixedRange(rangeIn(url.searchParams, panel) ?? defaultRange, now), now))
+  return url.href
 }

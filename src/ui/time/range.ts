@@ -1,6 +1,6 @@
 // The time range of a page. The range that the user has chosen last goes along to other pages in the same tab.
 import { useEffect, useRef } from 'preact/hooks'
-import { go, readAddress, useAddress } from '../navigation/address.ts'
+import { go, isFromHistory, readAddress, useAddress } from '../navigation/address.ts'
 import { readDuration } from '../text.ts'
 import { timeOf } from './times.ts'
 
@@ -106,7 +106,7 @@ export function useCarriedRange(
   useEffect(() => {
     if (carried !== null) write(carried, true)
     // A range that the back button has undone must not go along. That of a link was not chosen by the user
-    else if (isBackAtDefault || (own !== null && hasArrived.current)) carryRange(own)
+    else if (isBackAtDefault || (own !== null && hasArrived.current && isFromHistory())) carryRange(own)
     hasArrived.current = true
   }, [own?.from, own?.to, carried === null])
   const set = (range: TimeRange): void => {

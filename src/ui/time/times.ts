@@ -55,9 +55,11 @@ function parseTime(text: string, nowMs: number, isEnd: boolean): number {
   const steps = trimmed.slice(3)
   if (!/^([-+]\d*[smhdwMy]|\/f?[smhdwMy])*$/.test(steps)) return NaN
   let ms = nowMs
+  // Near midnight after a change of the clocks, 24 hours ago is not yesterday
+  const countsDays = steps.includes('/')
   for (const [step, sign, count, unit] of steps.matchAll(/([-+/])f?(\d*)([smhdwMy])/g)) {
     if (step.startsWith('/')) ms = edgeOf(ms, unit!, isEnd)
-    else ms = moved(ms, (sign === '-' ? -1 : 1) * Number(count === '' ? 1 : count), unit!)
+    else ms = moved(ms, (sign === '-' ? -1 : 1) * Number(count === '' ? 1 : count), unit!, countsDays)
   }
   return ms
 }
@@ -72,7 +74,9 @@ function onCalendar(ms: number, change: (at: Date) => void): number {
 
 const monthsOf: Readonly<Record<string, number>> = { M: 1, y: 12 }
 
-function moved(ms: number, count: number, unit: string): number {
+/** @param countsDays whether days and weeks are those of the calendar, and not multiples of 24 hours. */
+function moved(ms: number, count: number, unit: string, countsDays: boolean): number {
+  if (countsDays && (unit === 'd' || unit === 'w')) return onCalendar(ms, (at) => at.setTime(at.getTime() + count * unitMs[unit]!))
   const months = monthsOf[unit]
   if (months === undefined) return ms + count * unitMs[unit]!
   return onCalendar(ms, (at) => {

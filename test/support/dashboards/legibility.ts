@@ -17,7 +17,7 @@ export async function expectLegibleTooltip(graph, tooltip, xShare = 0.5) {
     expect(down, 'no line is under the pointer').toBeLessThan(height)
     await page.mouse.move(x + width * xShare, y + down)
     await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve))))
-    if ((await page.locator('[role=tooltip] [data-nearest], [data-tooltip]').count()) > 0) break
+    if ((await page.locator('[role=tooltip] [data-nearest]').count()) > 0) break
   }
   expect(await textFaults(tooltip)).toEqual([])
   return (await tooltip.innerText()).replace(/\s+/g, ' ')

@@ -64,6 +64,21 @@ it('fired and resolved within group_wait: nobody is told', async () => {
   ])
 })
 
+it('records no arrival for a resolved alert that its sender repeats, and a new one when it fires again', async () => {
+  const world = paging()
+  const { post, decisions } = peer(world)
+  const firstMs = world.clock.nowMs()
+  post('Down')
+  await world.clock.advance(60_000)
+  for (let minutes = 0; minutes < 15; minutes++) {
+    post('Down', {}, { startsIn: -60 - 60 * minutes, endsIn: -60 * minutes })
+    await world.clock.advance(60_000)
+  }
+  post('Down')
+  const arrivals = decisions.ofGroup('{}:{alertname="Down"}').filter(({ kind }) => kind === 'joined')
+  expect(arrivals.map(({ atMs, times }) => `${(atMs - firstMs) / 60_000} min, ${times} time`)).toEqual(['0 min, 1 time', '16 min, 1 time'])
+})
+
 it('send_resolved: false hears nothing of the end, and of the next beginning again', async () => {
   const world = paging()
   const { post } = peer(world, { sendResolved: false })

@@ -91,3 +91,12 @@ it('evaluates a table at the end of the range', () => {
   expect(queriedTimes(range('now/d', 'now'), false, now).endMs).toBeNull()
   expect(queriedTimes(range('now-2h', 'now-1h'), false, now).endMs).toBe(now - 3_600_000)
 })
+
+it.each([
+  ['a short day', '03-29T22:30', '03-28T23:00', '03-29T21:59:59.999'],
+  ['a long day', '10-25T22:30', '10-23T22:00', '10-24T21:59:59.999'],
+])('finds yesterday near the midnight that ends %s', (_, at, start, last) => {
+  const { startMs, endMs } = resolveRange(range('now-1d/d', 'now-1d/d'), Number(end(at)))
+  expect([startMs, endMs]).toEqual([Number(end(start)), Number(end(last))])
+  expect(resolveRange(range('now-1d', 'now'), Number(end(at))).startMs).toBe(Number(end(at)) - 86_400_000)
+})

@@ -4,7 +4,7 @@ import { axisFont, timeTicks } from '../../graphs/canvas.ts'
 import { largest } from '../../graphs/extremes.ts'
 import type { Shown } from '../queries.ts'
 import type { PageColors } from '../theme-colors.ts'
-import type { Pointer } from './tooltip.tsx'
+import type { Pointer } from '../../graphs/tooltip-card.tsx'
 
 const axisOf = (colors: PageColors): uPlot.Axis => ({ stroke: colors.quiet, font: axisFont, ticks: { show: false }, gap: 6 })
 

@@ -10,7 +10,7 @@ import { isBeside, Legend } from './legend.tsx'
 import { axisRange, axisTexts, linesOf, type Line, type Lines } from './lines.ts'
 import { drawMarks, type Mark } from '../marks.ts'
 import styles from './panel-plot.module.css'
-import { Tooltip, type Pointer } from './tooltip.tsx'
+import { TooltipCard, type Pointer } from '../../graphs/tooltip-card.tsx'
 import type { PanelProps } from './props.ts'
 import { drawThresholds } from './thresholds.ts'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
@@ -128,7 +128,7 @@ function Values({ drawn: { lines, times }, pointed, marks }: Readonly<{ drawn: L
   const nearest = rows.slice(pointedMax).find(({ i }) => i === pointed.near)
   if (nearest !== undefined) shown[pointedMax - 1] = nearest
   return (
-    <Tooltip
+    <TooltipCard
       pointer={pointed.pointer}
       title={timeText(times[pointed.at]! * 1000)}
       rows={shown.map(({ line: { color, item }, i, value }) => ({

@@ -9,7 +9,7 @@ import { useHeatScale } from './heat-colors.ts'
 import { heatOf } from './heat-rows.ts'
 import { Message } from './message.tsx'
 import styles from './panel-plot.module.css'
-import { Tooltip, type Pointer } from './tooltip.tsx'
+import { TooltipCard, type Pointer } from '../../graphs/tooltip-card.tsx'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
@@ -85,7 +85,7 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
         aria-label={`Heat map with ${rows.length} rows${panel.title === '' ? '' : `: ${panel.title}`}`}
       />
       {pointed !== null && count !== undefined && (
-        <Tooltip
+        <TooltipCard
           pointer={pointed.pointer}
           title={timeText(times[pointed.at]! * 1000)}
           rows={[{ color: scale(shareOf(count)), name: row!.name, value: withUnit(count, 'short') }]}

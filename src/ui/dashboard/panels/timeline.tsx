@@ -3,7 +3,7 @@ import { useMemo, useState } from 'preact/hooks'
 import { inkOn, type Theme } from '../colors.ts'
 import { rangeOf, shownValue, type Item } from '../fields.ts'
 import styles from './panel-timeline.module.css'
-import { Tooltip, type Pointer } from './tooltip.tsx'
+import { TooltipCard, type Pointer } from '../../graphs/tooltip-card.tsx'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { clockText, timeText } from '../../text.ts'
@@ -67,7 +67,7 @@ export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelPr
       </div>
       {items.length > rowsMax && <p class="quiet small">{items.length - rowsMax} more</p>}
       {pointed !== null && (
-        <Tooltip
+        <TooltipCard
           pointer={pointed.pointer}
           title={`${timeText(pointed.span.fromMs)} – ${clockText(pointed.span.toMs)}`}
           rows={[{ color: pointed.span.color || colors.main, name: pointed.name, value: pointed.span.text }]}

@@ -1,9 +1,7 @@
 // A drafted rule as files to copy. The server writes the unit test, from the samples of a time at which the rule fired.
-import { Check, Copy } from 'lucide'
 import { useState } from 'preact/hooks'
-import { copyText } from '../../browser/copy.ts'
 import { useApiState } from '../../server/load.ts'
-import { Button } from '../../design/button.tsx'
+import { CopyButton } from '../../parts/copy-button.tsx'
 import { Segments } from '../../design/choices.tsx'
 import { seriesText } from '../../text.ts'
 import type { Firing } from './draft-results.tsx'
@@ -20,26 +18,17 @@ type Kind = keyof typeof hints
 
 export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing | undefined }) {
   const [kind, setKind] = useState<Kind>('Rule file')
-  const [copied, setCopied] = useState('')
   const isTest = kind === 'Unit test'
   const parameters = { rules: ruleFile(rule), time: String((firing?.firedAtMs ?? 0) / 1000), alert: seriesText(firing?.labels ?? {}) }
   const test = useApiState<string>(isTest && firing !== undefined ? 'api/promhive/backtest/unit_test' : '', parameters)
   const text = isTest ? (test.answer?.data ?? '') : kind === 'Rule file' ? ruleFile(rule) : prometheusRule(rule)
-  const isCopied = text !== '' && copied === text
   return (
     <section>
       <h2>Export</h2>
       <div class="box">
         <div class="bar">
           <Segments label="Show as" value={kind} choose={setKind} options={(Object.keys(hints) as Kind[]).map((one) => [one, one])} />
-          <Button
-            class="push"
-            icon={isCopied ? Check : Copy}
-            disabled={text === ''}
-            onClick={() => void copyText(text).then((isDone) => setCopied(isDone ? text : ''))}
-          >
-            <span aria-live="polite">{isCopied ? 'Copied' : 'Copy'}</span>
-          </Button>
+          <CopyButton class="push" text={text} disabled={text === ''} />
         </div>
         {isTest && firing === undefined && (
           <p>A unit test is made from a time at which the rule fired. Choose a longer time range or another threshold.</p>

@@ -1,11 +1,9 @@
 // Shows who uses a metric, and the relabelling rule that would drop it.
-import { useState } from 'preact/hooks'
 import type { MetricUse, MetricUseData } from '../../../../protocols/http/cardinality-responses.ts'
 import type { TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
-import { copyText } from '../../browser/copy.ts'
-import { Button } from '../../design/button.tsx'
 import { Long } from '../../design/labels.tsx'
 import { State } from '../../design/state.tsx'
+import { CopyButton } from '../../parts/copy-button.tsx'
 import { dropRule } from '../../queries/relabel-rule.ts'
 import { useApi } from '../../server/load.ts'
 import { agoText, clockText } from '../../text.ts'
@@ -40,7 +38,6 @@ export function MetricUses({ data, job }: { data: MetricUseData; job: string }) 
 
 /** @param job a value of the label `job`, which need not be the name of a scrape job; '' for all series. */
 export function DropRule({ metrics, job }: { metrics: readonly string[]; job: string }) {
-  const [copied, setCopied] = useState('')
   const loaded = useApi<TargetsOverview>(job === '' ? '' : 'api/v1/targets/overview', { search: job })
   if (job !== '' && loaded.state === 'loading') return null
   const scrapeJobs = (loaded.answer?.data.pools ?? [])
@@ -52,9 +49,7 @@ export function DropRule({ metrics, job }: { metrics: readonly string[]; job: st
     <>
       <pre>{rule}</pre>
       <p>
-        <Button onClick={() => void copyText(rule).then((isDone) => setCopied(isDone ? rule : ''))}>
-          {copied === rule ? 'Copied' : 'Copy the rule'}
-        </Button>{' '}
+        <CopyButton text={rule}>Copy the rule</CopyButton>{' '}
         <span class="quiet">
           {scrapeJobs.length === 0
             ? 'Add it to the scrape jobs that collect these series, or as write_relabel_configs to their sender of remote write.'

@@ -28,14 +28,16 @@ export const Changes = (props: Props) => (
   </OverviewSection>
 )
 
-function ChangeList({ range }: Props) {
+function ChangeList({ chosen, range }: Props) {
   const ofTargets = { startMs: Math.max(range.startMs, range.endMs - targetHours * 3_600_000), endMs: range.endMs }
   const nearby = useNearby({ id: '', labels: {} }, [ofTargets], range.endMs)
-  const incidents = useApi<IncidentList>(incidentsApi, { limit: String(incidentsMax) }, 0, inSeconds(range))
+  // The range ends at a whole second, and would lack an alert that has started firing since
+  const ofAlerts = { startMs: range.startMs, endMs: range.endMs + (chosen.to === 'now' ? 1000 : 0) }
+  const incidents = useApi<IncidentList>(incidentsApi, { limit: String(incidentsMax) }, 0, inSeconds(ofAlerts))
   const [rowsMax, setRowsMax] = useState(firstRows)
   const { related = [], elsewhere = [], notes = [], gaps = [] } = nearby.answer ?? {}
   const all = [
-    ...alertChanges(incidents.answer?.data.incidents ?? [], range),
+    ...alertChanges(incidents.answer?.data.incidents ?? [], ofAlerts),
     ...[...related, ...elsewhere].filter(({ link }) => link === undefined).map(targetChange),
   ].sort((a, b) => b.atMs - a.atMs)
   const limits = [

@@ -52,7 +52,7 @@ export function Summary(props: Props) {
       <div class={styles.headline} data-state={level}>
         <Icon of={stateIcons[level]} />
         <b role="status">{text}</b>
-        <span>Numbers are current. Graphs show the time range.</span>
+        <span>{health.data !== 'uncertain' && 'Numbers are current. '}Graphs show the time range.</span>
       </div>
       <div class={styles.tiles}>
         <Tile

@@ -58,6 +58,7 @@ export function Results(props: {
       {now.map((answer) => (
         <Rest key={answer.expr} answer={answer} zoom={zoom} isNamed={now.length > 1} Table={Table} />
       ))}
+      {!first.isRange && <p class="hint small">Evaluated at {timeText(first.endMs)}</p>}
     </>
   )
 }
@@ -114,7 +115,6 @@ function Rest({ answer, zoom, isNamed, Table }: { answer: Answered; zoom: Zoom; 
       {isNamed && <pre class={styles.expression}>{expr}</pre>}
       {Table !== null && <Table series={series} />}
       {histograms.length > 0 && <Bars series={histograms} />}
-      <p class="hint small">Evaluated at {timeText(answer.endMs)}</p>
     </>
   )
 }

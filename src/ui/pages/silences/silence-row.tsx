@@ -7,7 +7,7 @@ import { Label, Long } from '../../design/labels.tsx'
 import { State } from '../../design/state.tsx'
 import { may } from '../../server/caller.ts'
 import { nowMs } from '../../server/clock.ts'
-import { agoText, capitalized, clockText, countText, roughly, timeText } from '../../text.ts'
+import { agoText, clockText, countText, roughly, timeText } from '../../text.ts'
 import type { Draft } from './silence-form.tsx'
 import styles from './silences.module.css'
 
@@ -32,7 +32,7 @@ export function SilenceRow({
           icon={state !== 'active' ? undefined : note === undefined ? BellOff : UserCheck}
           isBadge
         >
-          {capitalized(state)}
+          {state}
         </State>
       </div>
       <div class={styles.subject}>

@@ -1,7 +1,8 @@
 // The values under the pointer, as a card that stays inside the window.
 import { createPortal } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import styles from './panel-tooltip.module.css'
+import styles from './tooltip-card.module.css'
+import { tooltipPosition } from './tooltip-position.ts'
 
 export type TooltipRow = Readonly<{ color: string; name: string; value: string; isNearest?: boolean }>
 /** In the coordinates of the window. */
@@ -9,22 +10,14 @@ export type Pointer = Readonly<{ x: number; y: number }>
 
 type Props = Readonly<{ pointer: Pointer; title: string; rows: readonly TooltipRow[]; notes?: readonly string[] }>
 
-const [offsetPx, marginPx] = [14, 8]
-
-/** After the pointer if there is room, else before it, and in any case inside the window. */
-function startOf(pointerPx: number, sizePx: number, windowPx: number): number {
-  const lastPx = windowPx - marginPx - sizePx
-  return Math.max(marginPx, Math.min(lastPx, pointerPx + offsetPx <= lastPx ? pointerPx + offsetPx : pointerPx - offsetPx - sizePx))
-}
-
-export function Tooltip({ pointer, title, rows, notes = [] }: Props) {
+export function TooltipCard({ pointer, title, rows, notes = [] }: Props) {
   const card = useRef<HTMLDivElement>(null)
   useLayoutEffect(() => {
-    const { offsetWidth, offsetHeight, style } = card.current!
-    const { clientWidth, clientHeight } = document.documentElement
-    style.translate = `${Math.round(startOf(pointer.x, offsetWidth, clientWidth))}px ${Math.round(startOf(pointer.y, offsetHeight, clientHeight))}px`
+    const { clientWidth: width, clientHeight: height } = document.documentElement
+    const { x, y } = tooltipPosition(pointer, card.current!.getBoundingClientRect(), { width, height })
+    card.current!.style.translate = `${Math.round(x)}px ${Math.round(y)}px`
   })
-  // Outside of the panel, whose neighbours would cover it
+  // Outside of the graph, whose neighbours would cover it
   return createPortal(
     <div ref={card} class={styles.tooltip} role="tooltip">
       <b>{title}</b>
