@@ -125,6 +125,12 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await expectAccessible(page)
   })
 
+  it('leads from the number of targets that are down to those of other senders', async () => {
+    await page.goto(`${server.url}/overview`)
+    await region('Summary').getByRole('link', { name: 'Targets down 1' }).click()
+    await page.getByRole('row', { name: 'db-1:81' }).waitFor()
+  })
+
   it('moves the focus to the next page, and returns to the scroll position of the link', async () => {
     const size = page.viewportSize()
     await page.setViewportSize({ ...size, height: 300 })

@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { AnnotationData, DashboardData } from '../../../protocols/http/dashboards.ts'
 import { Button } from '../design/button.tsx'
-import { Empty } from '../design/empty.tsx'
+import { LaterEmpty } from './later.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
 import { rangeBetween, type TimeRange } from '../time/range.ts'
 import { useAnnotations } from './annotations.ts'
@@ -106,7 +106,7 @@ export function Panels(props: PanelsProps) {
             </Row>
           ))
         ))}
-      {all.length === 0 && <Empty icon={LayoutDashboard} title="This dashboard has no panels yet." />}
+      {all.length === 0 && <LaterEmpty icon={LayoutDashboard} title="This dashboard has no panels yet." />}
       {isCut && <Notice>There are more panels than can be shown: choose fewer values above.</Notice>}
     </div>
   )

@@ -1,4 +1,4 @@
-// Keeps the contents of menus and popovers out of a dashboard's first load.
+// Keeps the contents of menus and popovers, and rare messages, out of a dashboard's first load.
 import type { ComponentType } from 'preact'
 import { useLater } from '../navigation/later.ts'
 
@@ -8,3 +8,5 @@ export const later = <P extends object>(load: () => Promise<ComponentType<P>>) =
     const Loaded = useLater(true, load)
     return Loaded && <Loaded {...props} />
   }
+
+export const LaterEmpty = later(async () => (await import('../design/empty.tsx')).Empty)

@@ -11,7 +11,7 @@ import { editsDashboards, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
 import { useApi } from '../server/load.ts'
 import { Button } from '../design/button.tsx'
-import { Empty } from '../design/empty.tsx'
+import { LaterEmpty } from '../dashboard/later.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
 import { resolveRange } from '../time/range.ts'
 
@@ -27,9 +27,9 @@ export default function DashboardPage() {
   const dashboard = useMemo(() => answer?.data, [content])
   if (uid === '')
     return (
-      <Empty icon={LayoutDashboard} title="No dashboard is selected">
+      <LaterEmpty icon={LayoutDashboard} title="No dashboard is selected">
         Choose one from the <a href="dashboards">list of dashboards</a>.
-      </Empty>
+      </LaterEmpty>
     )
   if (dashboard?.uid !== uid) return null
   return (

@@ -8,7 +8,7 @@ import type { SampledRange } from '../../graphs/sampled-range.ts'
 import { Sparkline } from '../../graphs/sparkline.tsx'
 import { isHive, useFlags } from '../../server/flags.ts'
 import { isReliable, useApi, type Loaded, type LoadedApi } from '../../server/load.ts'
-import { countText } from '../../text.ts'
+import { countText, queryLink } from '../../text.ts'
 import { combined, tag } from './combined-query.ts'
 import type { useAlerts } from './firing.tsx'
 import { headlineOf, type Health } from './headline.ts'
@@ -69,7 +69,7 @@ export function Summary(props: Props) {
         />
         <Tile
           title="Targets down"
-          link={health.targets.down > 0 ? 'targets?health=down' : 'targets'}
+          link={targetsLink(health.targets.down, targets)}
           count={health.targets.down}
           note={`of ${countText(health.targets.total)}`}
           level="bad"
@@ -99,6 +99,12 @@ export function Summary(props: Props) {
 
 const totalOf = ({ answer }: LoadedApi<SeriesData>, name: string): number =>
   Number(answer?.data.result.find(({ metric }) => metric[tag] === name)?.value?.[1] ?? 0)
+
+/** The page of targets lacks those of agents. The query has a range, or it would be evaluated at the end of the chosen one. */
+function targetsLink(count: number, { answer }: LoadedApi<TargetsOverview>): string {
+  if (count === 0) return 'targets'
+  return count > (answer?.data.counts.down ?? 0) ? `${queryLink('up == 0', 'table')}&g0.range_input=1h` : 'targets?health=down'
+}
 
 function healthOf({ alerts, targets, sites, machines }: Props, totals: LoadedApi<SeriesData>, hive: LoadedApi<AlertCounts>): Health {
   const unreliable = [alerts.loaded, targets, sites.loaded, machines.loaded, totals, hive].filter((one) => one.isWanted && !isReliable(one))
