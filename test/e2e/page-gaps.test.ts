@@ -41,7 +41,7 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
     onTestFinished(() => server.stop('SIGKILL').then(() => home.remove()))
 
     await expectPage(`${server.url}/alert?alertname=A`, /The last 30 days\s+Warning: partial response/)
-    expect(await text()).not.toContain('It did not fire')
+    expect(await text()).not.toMatch(/It (did|has) not fire/)
     await expectPage(
       `${server.url}/dashboard?uid=promhive-machine&from=now-7d`,
       /Warning: variables may lack values: partial response[^]*incomplete/,

@@ -158,6 +158,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       ['alert?alertname=Hostile', 'Who was notified'],
       ['incidents', 'Backtest'],
       ['notifications', 'Why was somebody notified'],
+      ['notifications?view=route', 'Routing tree'],
       ['silences', 'No silences'],
       ['rules', 'every 1 s'],
       ['draft?expr=hostile>7&for=0s&last=5m', 'It would have fired once'],
@@ -428,6 +429,9 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       await page.getByText(text).first().waitFor()
     await page.getByRole('button', { name: 'Silence' }).click()
     await page.getByRole('dialog').getByText('It matches one alert now').waitFor()
+    await page.getByRole('button', { name: 'Remove alertname="Hostile"' }).click()
+    await page.getByRole('button', { name: 'Edit or add' }).click()
+    expect(await page.getByLabel('Matchers').inputValue()).toMatch(/^(?!.*alertname).*severity="page"/s)
     await page.getByLabel('Your name').fill('kim')
     await page.getByLabel('Comment').fill('known')
     await page.getByRole('button', { name: 'Silence for 2 h' }).click()

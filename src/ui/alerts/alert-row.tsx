@@ -7,10 +7,11 @@ import { Long } from '../design/labels.tsx'
 import { List } from '../design/list.tsx'
 import { State, type StateKind } from '../design/state.tsx'
 import { acknowledgementOfAlert, quietText, type Known } from '../parts/decisions.tsx'
-import { agoText, capitalized, shortened, timeText, type LabelSet } from '../text.ts'
+import { nowMs } from '../server/clock.ts'
+import { capitalized, roughly, shortened, timeText, type LabelSet } from '../text.ts'
 import styles from './alert-row.module.css'
-import type { Fate, SentAlert } from './alerts-of-alertmanager.ts'
-import { levelOf } from './severity.ts'
+import { summaryTextOf, type Fate, type SentAlert } from './alerts-of-alertmanager.ts'
+import { isUsualSeverity, levelOf } from './severity.ts'
 
 /** @param isFlush without a frame, for a list within a card. */
 export const AlertList = ({ isFlush = false, children }: Readonly<{ isFlush?: boolean; children: ComponentChildren }>) => (
@@ -25,18 +26,25 @@ type Status = Readonly<{ state: string; fate: Fate | 'acknowledged'; labels: Lab
 const kindOf = ({ state, fate, labels }: Status): StateKind =>
   fate !== 'active' ? 'off' : state === 'pending' ? 'waiting' : levelOf(labels)
 
+/** The badge of a firing alert names its severity, which its colour shows too. */
 function AlertState(status: Status) {
-  const { state, fate } = status
+  const { state, fate, labels } = status
+  const { severity = '' } = labels
   const icon = fate === 'active' ? undefined : fate === 'acknowledged' ? UserCheck : BellOff
+  // An acknowledged alert still needs work, and its row names who does it
+  const word = fate === 'active' || fate === 'acknowledged' ? state : fate
+  const isInBadge = word === 'firing' && severity !== 'none' && isUsualSeverity(severity)
   return (
-    <State of={kindOf(status)} icon={icon} isBadge>
-      {/* An acknowledged alert still needs work, and its row names who does it */}
-      {capitalized(fate === 'active' || fate === 'acknowledged' ? state : fate)}
-    </State>
+    <div class={styles.state}>
+      <State of={kindOf(status)} icon={icon} isBadge>
+        {capitalized(isInBadge ? severity : word)}
+      </State>
+      {!isInBadge && <span>{severity}</span>}
+    </div>
   )
 }
 
-export const summaryOf = (annotations: LabelSet) => <Long text={shortened(annotations['summary'] ?? annotations['description'] ?? '')} />
+export const summaryOf = (annotations: LabelSet) => <Long text={shortened(summaryTextOf(annotations))} />
 
 type Props = Readonly<{
   status: Status
@@ -45,8 +53,10 @@ type Props = Readonly<{
   /** Labels, below the title. */
   children: ComponentChildren
   delivery: ComponentChildren
+  /** When the alert entered its state. */
   sinceMs: number
-  value?: string
+  value?: string | undefined
+  /** Those that only some alerts have come first, so that the others are aligned at the right. */
   actions: ComponentChildren
   /** The row belongs to the row of several alerts above it. */
   isNested?: boolean
@@ -54,18 +64,17 @@ type Props = Readonly<{
 
 export const AlertRow = ({ status, title, summary, children, delivery, sinceMs, value, actions, isNested = false }: Props) => (
   <li class={classes(styles.row, isNested && styles.nested)} data-state={kindOf(status)}>
-    <div class={styles.state}>
-      <AlertState {...status} />
-      <span>{status.labels['severity']}</span>
-    </div>
+    <AlertState {...status} />
     <div class={styles.subject}>
-      <span class={styles.title}>{title}</span> <span>{summary}</span>
-      <div>{children}</div>
+      <div class={styles.headline}>
+        <span class={styles.title}>{title}</span> <span>{summary}</span>
+      </div>
+      <div class={styles.labels}>{children}</div>
     </div>
     <div class={styles.delivery}>{delivery}</div>
     <div class={styles.since}>
-      <time dateTime={new Date(sinceMs).toISOString()} title={`Active since ${timeText(sinceMs)}`}>
-        {agoText(sinceMs)}
+      <time dateTime={new Date(sinceMs).toISOString()} title={`${capitalized(status.state)} since ${timeText(sinceMs)}`}>
+        {status.state} for {roughly(Math.max(1_000, nowMs() - sinceMs))}
       </time>
       {value !== undefined && <span>value {value}</span>}
     </div>

@@ -14,6 +14,8 @@ export type SentAlert = Readonly<{
   status: Readonly<{ state: string; silencedBy: readonly string[]; inhibitedBy: readonly string[]; mutedBy: readonly string[] }>
 }>
 
+export const summaryTextOf = (annotations: LabelSet): string => annotations['summary'] ?? annotations['description'] ?? ''
+
 export const fates = ['active', 'silenced', 'inhibited', 'muted'] as const
 export type Fate = (typeof fates)[number]
 

@@ -8,6 +8,7 @@ import { State, type StateKind } from '../design/state.tsx'
 import { byText, integrationText, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { capitalized, clockText, seriesText, timeText } from '../text.ts'
 import styles from './decision-list.module.css'
+import { levelOf, rankOf } from './severity.ts'
 
 const kinds: Readonly<Record<string, readonly [word: string, state: StateKind, icon?: IconNode]>> = {
   sent: ['Notified', 'good', Send],
@@ -22,6 +23,18 @@ const kinds: Readonly<Record<string, readonly [word: string, state: StateKind, i
   joined: ['Received', 'off', Inbox],
 }
 const kindOf = (decision: string) => kinds[decision] ?? ([capitalized(decision), 'off', undefined] as const)
+
+const firingReasons = ['first notification', 'new alerts added', 'some alerts resolved', 'repeat interval elapsed']
+
+/** A notification that was sent shows what it reported. */
+function badgeOf({ decision, why = '', alerts }: DecisionResponse): ReturnType<typeof kindOf> {
+  if (decision !== 'sent') return kindOf(decision)
+  if (why === 'all alerts resolved') return ['Notified: resolved', 'good']
+  if (!firingReasons.includes(why)) return kindOf(decision)
+  const [worst] = alerts.toSorted((a, b) => rankOf(a.labels) - rankOf(b.labels))
+  return ['Notified: firing', levelOf(worst?.labels ?? {}), Send]
+}
+
 export const wordOf = (decision: string): string => kindOf(decision)[0]
 
 const lastMsOf = ({ at, lastAt = at }: DecisionResponse): number => Date.parse(lastAt)
@@ -32,17 +45,27 @@ export const newestFirst = (decisions: readonly DecisionResponse[]) => decisions
 /** @param names whether each row names its alerts. */
 export function DecisionList({ decisions, known, names }: { decisions: readonly DecisionResponse[]; known: Known; names: boolean }) {
   return (
-    <div class={styles.container}>
+    <div class={styles.container} data-names={names || undefined}>
+      {names && decisions.length > 0 && (
+        <div class={styles.head} aria-hidden>
+          {['Time', 'Alert', 'Outcome', 'Receiver', 'Reason'].map((title) => (
+            <span key={title}>{title}</span>
+          ))}
+        </div>
+      )}
       <List>
         {decisions.map((one, i) => {
-          const [word, state, icon] = kindOf(one.decision)
+          const [word, state, icon] = badgeOf(one)
           const at = one.lastAt ?? one.at
           return (
             <li key={i} class={styles.row}>
               <time class="quiet" dateTime={at} title={timeText(Date.parse(at))}>
                 {clockText(at)}
               </time>
-              <State of={state} icon={icon} children={word} />
+              {names && <AlertNames decision={one} />}
+              <span>
+                <State of={state} icon={icon} isBadge children={word} />
+              </span>
               <b>{integrationText(one.receiver ?? '')}</b>
               <span>
                 <Reason decision={one} known={known} />
@@ -50,7 +73,6 @@ export function DecisionList({ decisions, known, names }: { decisions: readonly 
                   <span class="quiet">{` (${one.times} times since ${clockText(one.at)})`}</span>
                 )}
               </span>
-              {names && <AlertNames decision={one} />}
             </li>
           )
         })}

@@ -5,6 +5,8 @@ import type { LabelSet } from '../text.ts'
 const severities = [/^(critical|page|disaster|emergency|fatal)$/i, /^(error|high|major)$/i, /^(warning|warn|medium|minor)$/i]
 const harmless = /^(info|low|none|debug)$/i
 
+export const isUsualSeverity = (severity: string): boolean => [...severities, harmless].some((pattern) => pattern.test(severity))
+
 /** 0 for the worst, 5 for the least. */
 export function rankOf(labels: LabelSet): number {
   const severity = labels['severity'] ?? ''

@@ -18,10 +18,13 @@ import {
 import { useState } from 'preact/hooks'
 import { eventText, type TimelineRow } from '../../../protocols/http/incident-text.ts'
 import type { Incident, IncidentEvent } from '../../../protocols/http/incidents.ts'
+import { levelOf as severityOf } from '../alerts/severity.ts'
 import { Button } from '../design/button.tsx'
 import { Icon } from '../design/icon.tsx'
 import { Long } from '../design/labels.tsx'
+import type { StateKind } from '../design/state.tsx'
 import { integrationText } from '../parts/decisions.tsx'
+import type { LabelSet } from '../text.ts'
 import styles from './incident-events.module.css'
 import { exactClock, formatWith } from './incident-text.ts'
 
@@ -32,17 +35,16 @@ const icons = {
   down: ArrowDown, up: ArrowUp, started: RotateCw, deployed: Rocket, reloaded: FileCog,
 }
 
-export type ShownEvent = TimelineRow &
-  Readonly<{ level: 'good' | 'bad' | 'waiting' | 'off'; kind?: keyof typeof icons; link?: string; isChange?: boolean }>
+export type ShownEvent = TimelineRow & Readonly<{ level: StateKind; kind?: keyof typeof icons; link?: string; isChange?: boolean }>
 
-function levelOf(event: IncidentEvent): ShownEvent['level'] {
+function levelOf(event: IncidentEvent, labels: LabelSet): ShownEvent['level'] {
   if (event.kind === 'notified') return event.outcome === 'sent' ? 'off' : 'bad'
   if (event.kind === 'ended') return event.reason === 'resolved' ? 'good' : 'off'
-  return event.kind === 'fired' ? 'bad' : event.kind === 'pending' ? 'waiting' : 'off'
+  return event.kind === 'fired' ? severityOf(labels) : event.kind === 'pending' ? 'waiting' : 'off'
 }
 
 /** The events in the record of an incident. `isChange` marks the changes of its state. */
-export function recordedEvents({ timeline, firedMs }: Incident, linksSilences: boolean): ShownEvent[] {
+export function recordedEvents({ timeline, firedMs, labels }: Incident, linksSilences: boolean): ShownEvent[] {
   return timeline.map((event) => ({
     atMs: event.atMs,
     text: eventText(
@@ -50,7 +52,7 @@ export function recordedEvents({ timeline, firedMs }: Incident, linksSilences: b
       firedMs !== null,
       formatWith((ms) => exactClock(ms, event.atMs)),
     ),
-    level: levelOf(event),
+    level: levelOf(event, labels),
     kind: event.kind === 'notified' && event.outcome === 'failed' ? 'failed' : event.kind,
     isChange: ['pending', 'fired', 'ended'].includes(event.kind),
     ...(linksSilences && event.kind === 'silenced' && { link: `silences?id=${event.silenceId}` }),

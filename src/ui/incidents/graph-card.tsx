@@ -7,6 +7,7 @@ import { Button, LinkButton } from '../design/button.tsx'
 import { Long } from '../design/labels.tsx'
 import { useLater } from '../navigation/later.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
+import { Highlighted } from '../parts/source-code.tsx'
 import { rangeBetween, resolveRange, useTimeRange, type ResolvedRange } from '../time/range.ts'
 import { TimePicker } from '../time/time-picker.tsx'
 import { durationOf } from '../time/times.ts'
@@ -15,6 +16,8 @@ import styles from './incident-graph-card.module.css'
 import { rangeAround } from './ranges.ts'
 
 const lengthMsMin = 10_000
+/** A longer expression is cut, so that the graph stays in view. */
+const expressionLengthMax = 1_000
 
 type Props = Readonly<{
   expr: string
@@ -47,7 +50,7 @@ export function GraphCard({ around, page, now, children, ...graph }: Props) {
         <TimePicker key={own} range={range} set={set} />
       </div>
       <code class={styles.expression}>
-        <Long text={graph.expr} />
+        {graph.expr.length > expressionLengthMax ? <Long text={graph.expr} /> : <Highlighted text={graph.expr} language="promql" />}
       </code>
       <div class={styles.graph}>
         <LoadBoundary>

@@ -1,13 +1,14 @@
 // A list of incidents, each with its state, time, length and who knew about it.
 import { BellOff, Send, UserCheck, type IconNode } from 'lucide'
 import type { ListedIncident } from '../../../protocols/http/incidents.ts'
+import { levelOf } from '../alerts/severity.ts'
 import { Icon } from '../design/icon.tsx'
 import { Labels } from '../design/labels.tsx'
 import { List } from '../design/list.tsx'
 import { State } from '../design/state.tsx'
-import { capitalized, shortened } from '../text.ts'
+import { capitalized, clockText, shortened } from '../text.ts'
 import styles from './incident-rows.module.css'
-import { exactClock, incidentLink, lengthOf, stateOf, type Range } from './incident-text.ts'
+import { activeFirst, exactClock, incidentLink, lengthOf, stateOf, type Range } from './incident-text.ts'
 import { nowMs } from '../server/clock.ts'
 
 type Props = Readonly<{
@@ -15,16 +16,27 @@ type Props = Readonly<{
   now: number
   /** Labels that the page has already shown. */
   without?: readonly string[]
-  /** Each row shows where its incident lies within this range. */
+  /** Each row shows where its incident lies on an axis, which covers the part of this range that has incidents. */
   range?: Range
 }>
 
 export function IncidentRows({ incidents, now, without = [], range }: Props) {
   if (incidents.length === 0) return null
+  const axis = range && {
+    startMs: Math.max(range.startMs, Math.min(...incidents.map(({ startMs }) => startMs))),
+    endMs: Math.min(range.endMs, Math.max(...incidents.map(({ endMs }) => endMs ?? now))),
+  }
   return (
     <div class={styles.container} role="group" aria-label="Incidents">
+      {axis !== undefined && (
+        <div class={styles.axis} aria-hidden>
+          {[axis.startMs, (axis.startMs + axis.endMs) / 2, axis.endMs].map((ms, i) => (
+            <span key={i}>{clockText(ms)}</span>
+          ))}
+        </div>
+      )}
       <List>
-        {incidents.map((incident) => {
+        {activeFirst(incidents).map((incident) => {
           const { id, labels, annotations, startMs, firedMs, endMs } = incident
           const { of, word } = stateOf(incident)
           const fromMs = firedMs ?? startMs
@@ -50,7 +62,7 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
               <div class={styles.time}>
                 <span>{endMs === null ? `since ${exactClock(fromMs)}` : `${exactClock(fromMs)} – ${exactClock(endMs, fromMs)}`}</span>
                 <b>{lengthOf(incident, Math.max(now, nowMs()))}</b>
-                {range !== undefined && <Track incident={incident} range={range} now={now} />}
+                {axis !== undefined && <Track incident={incident} range={axis} now={now} />}
               </div>
             </li>
           )
@@ -61,8 +73,12 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
 }
 
 /** The pending and the firing time of an incident. Incidents of the same time have their bars above each other. */
-function Track({ incident: { startMs, firedMs, endMs }, range, now }: Readonly<{ incident: ListedIncident; range: Range; now: number }>) {
-  const percentOf = (ms: number): number => 100 * Math.max(0, Math.min(1, (ms - range.startMs) / (range.endMs - range.startMs)))
+function Track({
+  incident: { startMs, firedMs, endMs, labels },
+  range,
+  now,
+}: Readonly<{ incident: ListedIncident; range: Range; now: number }>) {
+  const percentOf = (ms: number): number => 100 * Math.max(0, Math.min(1, (ms - range.startMs) / (range.endMs - range.startMs || 1)))
   const bar = (phase: 'pending' | 'firing', fromMs: number, toMs: number) =>
     fromMs <= range.endMs &&
     toMs >= range.startMs && (
@@ -70,7 +86,7 @@ function Track({ incident: { startMs, firedMs, endMs }, range, now }: Readonly<{
     )
   const lastMs = endMs ?? now
   return (
-    <span class={styles.track}>
+    <span class={styles.track} data-level={levelOf(labels)}>
       {startMs !== firedMs && bar('pending', startMs, firedMs ?? lastMs)}
       {firedMs !== null && bar('firing', firedMs, lastMs)}
     </span>

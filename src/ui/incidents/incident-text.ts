@@ -29,6 +29,12 @@ export const lengthText = (ms: number): string => (ms < 500 ? '0 s' : durationTe
 export const lengthOf = ({ startMs, firedMs, endMs, endReason }: ListedIncident, now: number): string =>
   `${endReason === 'unknown' ? 'about ' : ''}${lengthText((endMs ?? now) - (firedMs ?? startMs))}`
 
+const placeOf = ({ state }: ListedIncident): number => (state === 'firing' ? 0 : state === 'pending' ? 1 : 2)
+
+/** Firing incidents, then pending ones, then those that have ended; each by the start that a list shows, the latest first. */
+export const activeFirst = (incidents: readonly ListedIncident[]): readonly ListedIncident[] =>
+  incidents.toSorted((a, b) => placeOf(a) - placeOf(b) || (b.firedMs ?? b.startMs) - (a.firedMs ?? a.startMs))
+
 export function stateOf({ state, endReason, labels }: ListedIncident) {
   if (state === 'firing') return { of: levelOf(labels), word: 'firing' } as const
   if (state === 'pending') return { of: 'waiting', word: 'pending' } as const

@@ -11,7 +11,7 @@ import { LongTable } from '../design/long-table.tsx'
 
 const short = `Under ${durationText(shortIncidentMs)}`
 /** Without a receiver that was notified, as with separate Alertmanagers, all incidents are counted. */
-const columnsOfPages = { incidents: 'Incidents', paged: 'Paged', pagedAtNight: 'At night', pagedShort: short }
+const columnsOfPages = { incidents: 'Incidents', paged: 'Notified', pagedAtNight: 'At night', pagedShort: short }
 const columnsOfIncidents = { incidents: 'Incidents', atNight: 'At night', short }
 type Column = keyof typeof columnsOfPages | keyof typeof columnsOfIncidents
 
@@ -51,7 +51,7 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
           },
           ...columns.map(([name, title], i) => ({
             name: title,
-            width: i < 2 ? '4.5rem' : '6rem',
+            width: i < 2 ? '5rem' : '6rem',
             isNumber: true,
             isExtra: name !== by,
             order: name === by ? ('down' as const) : ('' as const),
@@ -60,7 +60,7 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
           })),
           {
             name: 'Backtest',
-            width: '3.5rem',
+            width: '4rem',
             isNumber: true,
             show: ({ name }) => {
               const href = backtestOf(name, groups, time)
@@ -75,7 +75,7 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
             {isLong ? 'Show fewer' : count > manyRules ? `Show ${manyRules} of ${countText(count)} rules` : `Show all ${count} rules`}
           </Button>
         )}{' '}
-        {hasPages && `“At night” and “${short}” count only incidents that paged.`}
+        {hasPages && `“At night” and “${short}” count only incidents with a notification.`}
       </p>
     </div>
   )

@@ -97,6 +97,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   const sent = finderOf(known.alerts)(labels)
   const kind = state === 'firing' ? levelOf(labels) : state !== null ? 'waiting' : rule?.health === 'ok' ? 'good' : 'off'
   const isStateKnown = state !== null || (isReliable(rules) && list.state !== 'loading')
+  const isUneventful = isStateKnown && isReliable(list) && (alert ?? latest ?? sent) === undefined
   const figures = [
     ...timesOf(latest),
     alert !== undefined && (['Value', valueText(alertValue(alert.value), unit), 'now'] as const),
@@ -135,7 +136,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
       </PageHeader>
       {rule?.health === 'err' && <Problem text={`Its rule is failing: ${rule.lastError}`} />}
       {isReliable(rules) && rule === undefined && <Notice kind="info">No rule of this server has this name.</Notice>}
-      <DetailsLayout side={side} below={occurrences}>
+      <DetailsLayout side={isUneventful ? null : side} below={occurrences}>
         <SummaryCard state={kind} {...{ labels, annotations, figures }}>
           {sent !== undefined && <Suppression alert={sent} known={known} />}
           {alert !== undefined && rule !== undefined && /\bup\b/.test(rule.query) && <ScrapeError labels={alert.labels} />}

@@ -59,6 +59,14 @@ export default function IncidentsPage() {
   const summary = useIncidents<IncidentSummary>('/summary', filter, { timezone: zoneName() })
   const counts = summary.answer?.data
   const { incidents = [], total = 0, next = null, recordedSinceMs = 0 } = list.answer?.data ?? {}
+  // The server's pages are ordered by start, so an incident that has been firing for long may be on a later one
+  const isFiringElsewhere = next !== null && !parameters.has('after') && (filter.states.length === 0 || filter.states.includes('firing'))
+  const firing = useIncidents<IncidentList>(
+    '',
+    { ...filter, states: ['firing'], selectors: isFiringElsewhere ? filter.selectors : null },
+    {},
+  )
+  const shown = new Map([...(firing.answer?.data.incidents ?? []), ...incidents].map((one) => [one.id, one]))
   const lengthMs = (endMs ?? now) - startMs
   const backtest = {
     last: lengthMs <= dayMs ? '1d' : lengthMs <= 7 * dayMs ? '7d' : '30d',
@@ -93,13 +101,13 @@ export default function IncidentsPage() {
         </section>
         <section>
           {total > 0 && <h2 class={styles.heading}>{total === 1 ? 'One incident' : `${countText(total)} incidents`}</h2>}
-          <LoadBoundary of={[list]}>
+          <LoadBoundary of={[list, firing]}>
             {total === 0 && isReliable(list) && (
               <Empty icon={History} title="No incidents">
                 No alert in this time range matches the filter.
               </Empty>
             )}
-            <IncidentRows incidents={incidents} now={now} range={{ startMs, endMs: endMs ?? now }} />
+            <IncidentRows incidents={[...shown.values()]} now={now} range={{ startMs, endMs: endMs ?? now }} />
             <div class="bar">
               {parameters.has('after') && <Button icon={ChevronsLeft} children="Newest" onClick={() => change({})} />}
               {next !== null && <Button icon={ChevronRight} children="Older" onClick={() => (change({ after: next }), scrollTo(0, 0))} />}
@@ -130,7 +138,7 @@ const Totals = ({ incidents, paged, atNight, firingMs }: IncidentCounts) => (
     class={classes('box', styles.totals)}
     of={[
       ['Incidents', countText(incidents)],
-      paged > 0 && ['Paged', countText(paged)],
+      paged > 0 && ['Notified', countText(paged)],
       ['At night', countText(atNight), `${nightHours[0]}:00 to ${nightHours[1]}:00, ${zoneName()}`],
       ['Time firing', firingMs === 0 ? '0 s' : roughly(firingMs), 'sum of all incidents'],
     ]}

@@ -30,6 +30,7 @@ import { capitalized, countText, matches, type LabelSet } from '../text.ts'
 import { Group, type NextFlush } from './notifications/notification-group.tsx'
 import { History } from './notifications/notification-history.tsx'
 import { RoutingTest } from './notifications/notification-routes.tsx'
+import { RoutingTree } from './notifications/routing-tree.tsx'
 
 const views = [
   ['now', 'Alert groups'],
@@ -49,7 +50,10 @@ export default function NotificationsPage() {
         <Segments label="Show" value={view} choose={setView} options={views} isTabs />
       </PageHeader>
       {view === 'route' ? (
-        <RoutingTest />
+        <>
+          <RoutingTest />
+          <RoutingTree />
+        </>
       ) : view === 'history' ? (
         <History known={{ silences, alerts }} />
       ) : (
@@ -151,6 +155,7 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
           alerts={some}
           flush={flushOf(group)}
           lost={lost}
+          deliveries={history?.decisions ?? []}
           known={known}
           reload={() => [reloadSilences, again].forEach((load) => load())}
           isOpenFirst={shown.length <= 20}

@@ -1,4 +1,4 @@
-// /routes: edits the routes, receivers and templates of a tenant, or those of no tenant.
+// /routes: shows and tests the routes in use, and edits the routes, receivers and templates of a tenant, or those of no tenant.
 import { Save, Trash2 } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import type { SavedRoutesData, SavedRoutesParts } from '../../../protocols/http/saved-routes.ts'
@@ -13,6 +13,8 @@ import { Notice, Problem } from '../design/notice.tsx'
 import { Sure } from '../parts/sure.tsx'
 import { timeText } from '../text.ts'
 import { exampleParts, RoutesFields } from './notifications/routes-fields.tsx'
+import { RoutingTest } from './notifications/notification-routes.tsx'
+import { RoutingTree } from './notifications/routing-tree.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
 import { classes } from '../design/classes.ts'
 import { List } from '../design/list.tsx'
@@ -26,14 +28,21 @@ type Edited = Readonly<{ parts: SavedRoutesParts; version: string }>
 export default function RoutesPage() {
   const tenants = tenantsWith('configure')
   const [tenant, setTenant] = useParameter('tenant', tenants?.[0] ?? '')
+  const about = `These routes get ${tenant === '' ? 'all alerts' : `the alerts of ${tenant}`}, in addition to the routes of the configuration file.`
   return (
     <>
-      <PageHeader
-        title={tenant === '' ? 'Routes' : `Routes of ${tenant}`}
-        about={`These routes get ${tenant === '' ? 'all alerts' : `the alerts of ${tenant}`}, in addition to the routes of the configuration file.`}
-      >
+      <PageHeader title={tenant === '' ? 'Routes' : `Routes of ${tenant}`} about={tenant === '' ? undefined : about}>
         {tenants !== null && tenants.length > 1 && <Choice aria-label="Tenant" value={tenant} choose={setTenant} options={tenants} />}
       </PageHeader>
+      {tenant === '' && (
+        <>
+          <RoutingTree />
+          <h2>Test routing</h2>
+          <RoutingTest />
+          <h2>Additional routes</h2>
+          <p class="hint">{about}</p>
+        </>
+      )}
       <SwitchedOff feature="Saving routes" />
       <Editor key={tenant} tenant={tenant} />
     </>
@@ -79,6 +88,7 @@ function Editor({ tenant }: { tenant: string }) {
   const isBusy = outcome.isBusy === true
   return (
     <>
+      {saved.version === '' && <p class="hint">There are none yet. The text below is only a starting point.</p>}
       <Notice kind={saved.destinations.length === 0 ? 'warning' : 'info'}>
         {saved.destinations.length === 0
           ? 'No destination is allowed yet: an administrator adds them with --alertmanager.allowed-destination.'

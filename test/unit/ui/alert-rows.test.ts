@@ -2,11 +2,12 @@
 import { expect, it } from 'vitest'
 import { alertValue, alikeOf, linesOf, rowsOf, searchedText, spreadOf, spreadText } from '../../../src/ui/pages/alerts/alert-rows.ts'
 import { levelOf } from '../../../src/ui/alerts/severity.ts'
+import { activeFirst } from '../../../src/ui/incidents/incident-text.ts'
 import { shortened } from '../../../src/ui/text.ts'
 import { matches } from '../../../src/ui/text.ts'
 
 const alert = (labels, state = 'firing') => ({ labels, annotations: {}, state, activeAt: '2026-01-02T03:04:05Z', value: '1' })
-const rule = (...alerts) => ({ type: 'alerting', query: 'up == 0', alerts })
+const rule = (...alerts) => ({ type: 'alerting', query: 'up == 0', duration: 300, annotations: {}, alerts })
 const rows = (rules, sent = []) => rowsOf(rules, sent, (_, activeAt) => Date.parse(activeAt))
 
 it('has the worst first, then what is pending, what wakes nobody, and what is silenced', () => {
@@ -23,6 +24,30 @@ it('has the worst first, then what is pending, what wakes nobody, and what is si
     [silenced],
   )
   expect(found.map((row) => row.alert.labels.alertname)).toEqual(['Critical', 'Warning', 'Unknown', 'Pending', 'Watchdog', 'Silenced'])
+})
+
+it('counts the time of a firing alert without the time for which it was pending', () => {
+  const labels = { alertname: 'SiteDown' }
+  const sent = { labels, startsAt: '2026-01-02T03:09:20Z', status: { silencedBy: [], inhibitedBy: [], mutedBy: [] } }
+  const since = (state, known) => new Date(rows([rule(alert(labels, state))], known)[0].sinceMs).toISOString().slice(11, 19)
+  expect([since('firing', [sent]), since('firing', []), since('pending', [sent])]).toEqual(['03:09:20', '03:09:05', '03:04:05'])
+})
+
+it.each([
+  [{ summary: '{{ $value | humanizePercentage }} fail' }, true],
+  [{ summary: 'Down', description: '{{ $value }}' }, false],
+])('knows whether the summary of %j quotes the value', (annotations, expected) => {
+  expect(rows([{ ...rule(alert({})), annotations }])[0].quotesValue).toBe(expected)
+})
+
+it('lists firing incidents first, and each state by the start that is shown', () => {
+  const incidents = [
+    { id: 'pending', state: 'pending', startMs: 9, firedMs: null },
+    { id: 'quick', state: 'resolved', startMs: 5, firedMs: 6 },
+    { id: 'slow', state: 'resolved', startMs: 4, firedMs: 7 },
+    { id: 'old', state: 'firing', startMs: 1, firedMs: 2 },
+  ]
+  expect(activeFirst(incidents).map(({ id }) => id)).toEqual(['old', 'pending', 'slow', 'quick'])
 })
 
 it('makes one line of more than three alerts of a name, unless they are to stand alone', () => {

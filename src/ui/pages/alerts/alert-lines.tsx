@@ -73,10 +73,10 @@ function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[
         sinceMs={smallest(rows.map(({ sinceMs }) => sinceMs))}
         actions={
           <>
-            {maySilence && first.fate === 'active' && <SilenceButton labels={common} isSmall changed={shared.reload} />}
             {new Set(rows.map(({ alert }) => alert.annotations['runbook_url'])).size === 1 && (
               <RunbookButton annotations={first.alert.annotations} isSmall />
             )}
+            {maySilence && first.fate === 'active' && <SilenceButton labels={common} isSmall changed={shared.reload} />}
           </>
         }
       >
@@ -90,7 +90,7 @@ function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[
 
 /** @param common names of the labels that the line of its group shows. */
 function OneAlert({ row, common, ...shared }: Shared & Readonly<{ row: Row; common?: readonly string[] }>) {
-  const { alert, expr, sent, fate, sinceMs } = row
+  const { alert, expr, sent, fate, sinceMs, quotesValue } = row
   const { labels, annotations } = alert
   const unit = useUnit([expr])
   const maySilence = setsSilences(useFlags())
@@ -101,15 +101,15 @@ function OneAlert({ row, common, ...shared }: Shared & Readonly<{ row: Row; comm
       summary={summaryOf(annotations)}
       delivery={<Delivery rows={[row]} {...shared} />}
       sinceMs={sinceMs}
-      value={valueText(alertValue(alert.value), unit)}
+      value={quotesValue ? undefined : valueText(alertValue(alert.value), unit)}
       isNested={common !== undefined}
       actions={
         <>
+          <RunbookButton annotations={annotations} isSmall />
           {sent !== undefined && alert.state === 'firing' && (
             <AcknowledgeButton alert={sent} isAcknowledged={fate === 'acknowledged'} isSmall changed={shared.reload} />
           )}
           {maySilence && <SilenceButton labels={labels} isSmall changed={shared.reload} />}
-          <RunbookButton annotations={annotations} isSmall />
         </>
       }
     >

@@ -4,16 +4,18 @@ import { selectorOf } from '../../alerts/alerts-of-alertmanager.ts'
 import { IncidentRows } from '../../incidents/incident-rows.tsx'
 import { listLink } from '../../incidents/incident-text.ts'
 import { isReliable, type LoadedApi } from '../../server/load.ts'
-import { countText, type LabelSet } from '../../text.ts'
+import { clockText, countText, type LabelSet } from '../../text.ts'
 
 export const occurrenceDays = 30
 const shownMax = 10
 
 export function Occurrences({ list, labels, now }: { list: LoadedApi<IncidentList>; labels: LabelSet; now: number }) {
-  const { incidents = [], total = 0 } = list.answer?.data ?? {}
+  const { incidents = [], total = 0, recordedSinceMs = 0 } = list.answer?.data ?? {}
   const fired = incidents.filter(({ firedMs }) => firedMs !== null)
   const count = total - (incidents.length - fired.length)
-  if (count === 0) return isReliable(list) ? <p class="quiet">It did not fire.</p> : null
+  const isRecordShorter = recordedSinceMs > now - occurrenceDays * 86_400_000
+  const never = isRecordShorter ? `It has not fired since ${clockText(recordedSinceMs)}, when recording began.` : 'It did not fire.'
+  if (count === 0) return isReliable(list) ? <p class="quiet">{never}</p> : null
   return (
     <>
       <p class="quiet">

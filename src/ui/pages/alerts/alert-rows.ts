@@ -1,6 +1,6 @@
 // Combines the alerts of /alerts with an Alertmanager's decisions about them, sorts them, and groups them to lines.
 import type { AlertData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
-import { fateOf, finderOf, type Fate, type SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
+import { fateOf, finderOf, type Fate, summaryTextOf, type SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
 import { rankOf } from '../../alerts/severity.ts'
 import { commonLabels, countText, valueCounts, type LabelSet } from '../../text.ts'
 
@@ -10,7 +10,10 @@ export type Row = Readonly<{
   /** Its rule's expression. */ expr: string
   sent: SentAlert | undefined
   fate: Fate | 'acknowledged'
+  /** When it entered its state: for a firing alert, without the time for which it was pending. */
   sinceMs: number
+  /** Its summary quotes its value, in the format that the rule's author chose. */
+  quotesValue: boolean
 }>
 
 /** Sorted: firing alerts by severity, pending ones, those with a harmless severity, then suppressed ones. */
@@ -22,13 +25,17 @@ export function rowsOf(
 ): readonly Row[] {
   const find = finderOf(sent)
   return rules
-    .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []).map((alert) => ({ alert, expr: rule.query })) : []))
-    .map(({ alert, expr }) => {
+    .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []).map((alert) => ({ alert, rule })) : []))
+    .map(({ alert, rule }) => {
       const own = find(alert.labels)
       const fate: Row['fate'] = own === undefined ? 'active' : isAcknowledged(own) ? 'acknowledged' : fateOf(own)
       const rank = rankOf(alert.labels)
       const place = (fate === 'active' ? 0 : 40) + (rank === 5 ? 20 : 0) + (alert.state === 'firing' ? 0 : 10) + rank
-      return { alert, expr, sent: own, fate, place, sinceMs: beganAt(alert.labels, alert.activeAt) }
+      const activeMs = beganAt(alert.labels, alert.activeAt)
+      // The API of rules lacks the time of firing. Without an Alertmanager, it is known to within one evaluation interval
+      const firedMs = own === undefined ? activeMs + rule.duration * 1000 : Date.parse(own.startsAt)
+      const quotesValue = /\$value|\.Value/.test(summaryTextOf(rule.annotations))
+      return { alert, expr: rule.query, sent: own, fate, place, sinceMs: alert.state === 'firing' ? firedMs : activeMs, quotesValue }
     })
     .sort((a, b) => a.place - b.place || b.sinceMs - a.sinceMs)
 }

@@ -17,7 +17,7 @@ import { OrderButton } from '../../parts/order-button.tsx'
 import { may } from '../../server/caller.ts'
 import { useApi } from '../../server/load.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
-import { commonLabels, countText, storyLink, webLink, type LabelSet } from '../../text.ts'
+import { clockText, commonLabels, countText, storyLink, webLink, type LabelSet } from '../../text.ts'
 import styles from './notifications.module.css'
 
 export type NextFlush = Readonly<{ group: string; receiver: string; labels: LabelSet; owner?: LabelSet; nextLookAt: string }>
@@ -29,6 +29,8 @@ type Props = Readonly<{
   alerts: readonly SentAlert[]
   flush: NextFlush | undefined
   lost: ReadonlyMap<string, DecisionResponse>
+  /** The newest first. */
+  deliveries: readonly DecisionResponse[]
   known: Known
   reload: () => void
   isOpenFirst: boolean
@@ -37,9 +39,13 @@ type Props = Readonly<{
 }>
 
 /** The content is only rendered when the group is open, because it may have thousands of alerts. */
-export function Group({ group, alerts, flush, lost, known, reload, isOpenFirst, onFlushed }: Props) {
+export function Group({ group, alerts, flush, lost, deliveries, known, reload, isOpenFirst, onFlushed }: Props) {
   const [isOpen, setOpen] = useState(isOpenFirst)
   const unreached = lost.get(alerts.find(({ fingerprint }) => lost.has(fingerprint))?.fingerprint ?? '')
+  const sent = deliveries.find(
+    (one) => one.decision === 'sent' && one.group === flush?.group && one.receiver?.startsWith(`${group.receiver.name}/`) === true,
+  )
+  const sentAt = sent?.lastAt ?? sent?.at
   const common = { ...commonLabels(alerts.map(({ labels }) => labels)), ...group.labels }
   return (
     <details class={classes('box', styles.group)} open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
@@ -50,7 +56,6 @@ export function Group({ group, alerts, flush, lost, known, reload, isOpenFirst, 
         {Object.keys(group.labels).length === 0 ? <span>All alerts together</span> : <Labels labels={group.labels} />}
         <span class="quiet small">{alerts.length === 1 ? '1 alert' : `${countText(alerts.length)} alerts`}</span>
         {unreached?.receiver?.startsWith(`${group.receiver.name}/`) === true && <Unreached decision={unreached} />}
-        {flush !== undefined && <span class="push quiet small">{nextCheckText(Date.parse(flush.nextLookAt))}</span>}
       </Summary>
       {isOpen && (
         <>
@@ -66,14 +71,20 @@ export function Group({ group, alerts, flush, lost, known, reload, isOpenFirst, 
       {isOpen && flush !== undefined && (
         <div class={styles.foot}>
           <Why group={flush.group} receiver={group.receiver.name} known={known} />
-          {onFlushed !== null && (
-            <OrderButton
-              name="Check now"
-              path={alertmanagerPath('api/promhive/groups/flush')}
-              parameters={{ group: flush.group }}
-              done={onFlushed}
-            />
-          )}
+          <span class={styles.check}>
+            <span>
+              {sentAt !== undefined && `Notified ${clockText(sentAt)} · `}
+              {nextCheckText(Date.parse(flush.nextLookAt))}
+            </span>
+            {onFlushed !== null && (
+              <OrderButton
+                name="Check now"
+                path={alertmanagerPath('api/promhive/groups/flush')}
+                parameters={{ group: flush.group }}
+                done={onFlushed}
+              />
+            )}
+          </span>
         </div>
       )}
     </details>
@@ -101,12 +112,12 @@ function OneAlert({ alert, known, reload, without }: { alert: SentAlert; known: 
       sinceMs={Date.parse(alert.startsAt)}
       actions={
         <>
-          <AcknowledgeButton alert={alert} isAcknowledged={isAcknowledged} isSmall changed={reload} />
-          {may('silence') && <SilenceButton labels={labels} isSmall changed={reload} />}
           <RunbookButton annotations={annotations} isSmall />
           {source !== null && (
             <LinkButton icon={ChartLine} label="Source" data-action="source" isSmall href={source} rel="noopener noreferrer" />
           )}
+          <AcknowledgeButton alert={alert} isAcknowledged={isAcknowledged} isSmall changed={reload} />
+          {may('silence') && <SilenceButton labels={labels} isSmall changed={reload} />}
         </>
       }
     >

@@ -1,5 +1,6 @@
 // The form for creating or changing a silence. It shows the affected alerts during typing.
-import { useEffect, useState } from 'preact/hooks'
+import { Pencil, X } from 'lucide'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { messageOf } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
 import type { DecisionResponse, DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
@@ -8,9 +9,9 @@ import { caller } from '../../server/caller.ts'
 import { nowMs } from '../../server/clock.ts'
 import { useForm } from '../../browser/drafts.ts'
 import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
-import { matchersText, matcherText, readMatchers, type Matcher } from '../../alerts/matchers.ts'
+import { matchersText, matcherText, operatorOf, readMatchers, type Matcher } from '../../alerts/matchers.ts'
 import { Button } from '../../design/button.tsx'
-import { Labels } from '../../design/labels.tsx'
+import { Label, Labels } from '../../design/labels.tsx'
 import { Notice, Problem } from '../../design/notice.tsx'
 import { remember, remembered } from '../../browser/remembered.ts'
 import { rankOf } from '../../alerts/severity.ts'
@@ -98,18 +99,7 @@ export function SilenceForm({
         if (isReady && !isSending) void send()
       }}
     >
-      <label>
-        Matchers
-        <textarea
-          rows={3}
-          spellcheck={false}
-          value={text}
-          aria-invalid={matchers === null}
-          placeholder={'alertname="DiskFull", instance=~"db-.*"'}
-          onInput={(event) => change({ text: event.currentTarget.value })}
-        />
-      </label>
-      {matchers === null && <p class="hint">Write matchers as alertname="DiskFull", with =, !=, =~ or !~, and commas between them.</p>}
+      <MatchersInput text={text} startsAsText={text !== given} set={(next) => change({ text: next })} />
       <TimeInputs start={start} span={span} times={times} change={(some) => change({ timeChanges: { ...timeChanges, ...some } })} />
       <div class={styles.fields}>
         <label>
@@ -145,6 +135,54 @@ export function SilenceForm({
       </DialogActions>
       {!isReady && <p class={styles.missing}>Still missing: {missing.join(', ')}.</p>}
     </form>
+  )
+}
+
+type MatchersProps = Readonly<{ text: string; startsAsText: boolean; set: (text: string) => void }>
+
+/** Given matchers are chips, since the usual change is to remove some. Others are typed. */
+function MatchersInput({ text, startsAsText, set }: MatchersProps) {
+  const matchers = readMatchers(text)
+  const [isText, setIsText] = useState(startsAsText || matchers === null || matchers.length === 0)
+  const frame = useRef<HTMLDivElement>(null)
+  const [clicks, setClicks] = useState(0)
+  // The clicked button disappears, and with it the focus
+  useEffect(() => void (clicks > 0 && frame.current?.querySelector<HTMLElement>('textarea, button')?.focus()), [clicks])
+  const keep = (kept: readonly Matcher[], asText = kept.length === 0): void => {
+    set(matchersText(kept))
+    setIsText(asText)
+    setClicks(clicks + 1)
+  }
+  return (
+    <div ref={frame}>
+      {isText || matchers === null ? (
+        <label>
+          Matchers
+          <textarea
+            rows={3}
+            spellcheck={false}
+            value={text}
+            aria-invalid={matchers === null}
+            placeholder={'alertname="DiskFull", instance=~"db-.*"'}
+            onInput={(event) => set(event.currentTarget.value)}
+          />
+        </label>
+      ) : (
+        <div class={styles.chips} role="group" aria-label="Matchers">
+          <div>Matchers</div>
+          {matchers.map((one, i) => (
+            <span key={i}>
+              <Label name={one.name} operator={operatorOf(one)} value={one.value} />
+              <Button kind="plain" isSmall icon={X} label={`Remove ${matcherText(one)}`} onClick={() => keep(matchers.toSpliced(i, 1))} />
+            </span>
+          ))}
+          <Button kind="plain" isSmall icon={Pencil} onClick={() => keep(matchers, true)}>
+            Edit or add
+          </Button>
+        </div>
+      )}
+      {matchers === null && <p class="hint">Write matchers as alertname="DiskFull", with =, !=, =~ or !~, and commas between them.</p>}
+    </div>
   )
 }
 

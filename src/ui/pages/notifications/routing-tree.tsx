@@ -1,0 +1,67 @@
+// The routes of the Alertmanager's configuration file, as a tree.
+import { ArrowRight } from 'lucide'
+import { matcherText } from '../../alerts/matchers.ts'
+import { classes } from '../../design/classes.ts'
+import { Icon } from '../../design/icon.tsx'
+import { isTenant } from '../../server/caller.ts'
+import { useApi } from '../../server/load.ts'
+import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
+import type { LabelSet } from '../../text.ts'
+import styles from './notifications.module.css'
+
+const settings = ['group_by', 'group_wait', 'group_interval', 'repeat_interval', 'mute_time_intervals', 'active_time_intervals'] as const
+
+/** As in the file: a route has only the settings that it does not inherit. */
+type Route = Readonly<
+  Partial<
+    {
+      receiver: string
+      matchers: readonly string[]
+      match: LabelSet
+      match_re: LabelSet
+      continue: boolean
+      routes: readonly Route[]
+    } & Record<(typeof settings)[number], string | readonly string[]>
+  >
+>
+
+/** Shows nothing to tenants, who may not read the routes of all. */
+export function RoutingTree() {
+  const path = isTenant ? '' : alertmanagerPath('api/promhive/routes')
+  const root = useApi<Readonly<{ route?: Route }>>(path, {}, 60_000).answer?.data.route
+  if (root === undefined) return null
+  return (
+    <section class={classes('box', styles.tree)} aria-label="Routing tree">
+      <h2>Routing tree</h2>
+      <p class="hint small">From the configuration file. An alert takes the first branch that matches, or else stays at the parent.</p>
+      <Branches routes={[root]} inherited="" />
+    </section>
+  )
+}
+
+const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; inherited: string }>) => (
+  <ul>
+    {routes.map((route, i) => {
+      const [matchers, receiver] = [matchersOf(route), route.receiver ?? inherited]
+      const own = settings.flatMap((name) => (route[name] === undefined ? [] : [`${name}: ${[route[name]].flat().join(', ') || '[]'}`]))
+      return (
+        <li key={i}>
+          <div class={styles.node}>
+            {matchers.length === 0 ? <span>All alerts</span> : matchers.map((text) => <code key={text}>{text}</code>)}
+            <b>
+              <Icon of={ArrowRight} class="quiet" /> {receiver}
+            </b>
+            <span class="quiet small">{[...(route.continue === true ? ['continue: true'] : []), ...own].join(' · ')}</span>
+          </div>
+          {route.routes !== undefined && <Branches routes={route.routes} inherited={receiver} />}
+        </li>
+      )
+    })}
+  </ul>
+)
+
+function matchersOf({ matchers = [], match = {}, match_re: patterns = {} }: Route): readonly string[] {
+  const textsOf = (labels: LabelSet, isRegex: boolean): string[] =>
+    Object.entries(labels).map(([name, value]) => matcherText({ name, value, isRegex, isEqual: true }))
+  return [...textsOf(match, false), ...textsOf(patterns, true), ...matchers]
+}
