@@ -7,7 +7,6 @@ import { Button, LinkButton } from '../design/button.tsx'
 import { Long } from '../design/labels.tsx'
 import { useLater } from '../navigation/later.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
-import { Highlighted } from '../parts/source-code.tsx'
 import { rangeBetween, resolveRange, useTimeRange, type ResolvedRange } from '../time/range.ts'
 import { TimePicker } from '../time/time-picker.tsx'
 import { durationOf } from '../time/times.ts'
@@ -35,6 +34,7 @@ type Props = Readonly<{
 
 export function GraphCard({ around, page, now, children, ...graph }: Props) {
   const Graph = useLater(true, async () => (await import('./incident-graph.tsx')).IncidentGraph)
+  const Highlighted = useLater(true, async () => (await import('../parts/source-code.tsx')).Highlighted)
   // If this followed the clock, the picker would offer to return to each earlier version
   const own = useMemo(() => rangeAround(around, now), [around?.startMs, around?.endMs])
   const [range, set] = useTimeRange(own, page === 'alert', page === 'alert' ? '__' : '')
@@ -50,7 +50,11 @@ export function GraphCard({ around, page, now, children, ...graph }: Props) {
         <TimePicker key={own} range={range} set={set} />
       </div>
       <code class={styles.expression}>
-        {graph.expr.length > expressionLengthMax ? <Long text={graph.expr} /> : <Highlighted text={graph.expr} language="promql" />}
+        {Highlighted === null || graph.expr.length > expressionLengthMax ? (
+          <Long text={graph.expr} />
+        ) : (
+          <Highlighted text={graph.expr} language="promql" />
+        )}
       </code>
       <div class={styles.graph}>
         <LoadBoundary>

@@ -6,6 +6,7 @@ import { Icon } from '../design/icon.tsx'
 import { Labels } from '../design/labels.tsx'
 import { List } from '../design/list.tsx'
 import { State } from '../design/state.tsx'
+import { largest, smallest } from '../graphs/extremes.ts'
 import { capitalized, clockText, shortened } from '../text.ts'
 import styles from './incident-rows.module.css'
 import { activeFirst, exactClock, incidentLink, lengthOf, stateOf, type Range } from './incident-text.ts'
@@ -23,8 +24,8 @@ type Props = Readonly<{
 export function IncidentRows({ incidents, now, without = [], range }: Props) {
   if (incidents.length === 0) return null
   const axis = range && {
-    startMs: Math.max(range.startMs, Math.min(...incidents.map(({ startMs }) => startMs))),
-    endMs: Math.min(range.endMs, Math.max(...incidents.map(({ endMs }) => endMs ?? now))),
+    startMs: Math.max(range.startMs, smallest(incidents.map(({ startMs }) => startMs))),
+    endMs: Math.min(range.endMs, largest(incidents.map(({ endMs }) => endMs ?? now))),
   }
   return (
     <div class={styles.container} role="group" aria-label="Incidents">
