@@ -15,6 +15,8 @@ import styles from './incident-graph-card.module.css'
 import { rangeAround } from './ranges.ts'
 
 const lengthMsMin = 10_000
+/** A longer expression is cut, so that the graph stays in view. */
+const expressionLengthMax = 1_000
 
 type Props = Readonly<{
   expr: string
@@ -32,6 +34,7 @@ type Props = Readonly<{
 
 export function GraphCard({ around, page, now, children, ...graph }: Props) {
   const Graph = useLater(true, async () => (await import('./incident-graph.tsx')).IncidentGraph)
+  const Highlighted = useLater(true, async () => (await import('../parts/source-code.tsx')).Highlighted)
   // If this followed the clock, the picker would offer to return to each earlier version
   const own = useMemo(() => rangeAround(around, now), [around?.startMs, around?.endMs])
   const [range, set] = useTimeRange(own, page === 'alert', page === 'alert' ? '__' : '')
@@ -47,7 +50,11 @@ export function GraphCard({ around, page, now, children, ...graph }: Props) {
         <TimePicker key={own} range={range} set={set} />
       </div>
       <code class={styles.expression}>
-        <Long text={graph.expr} />
+        {Highlighted === null || graph.expr.length > expressionLengthMax ? (
+          <Long text={graph.expr} />
+        ) : (
+          <Highlighted text={graph.expr} language="promql" />
+        )}
       </code>
       <div class={styles.graph}>
         <LoadBoundary>
