@@ -114,10 +114,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     await open(path)
     await loaded()
     if (path.startsWith('dashboard?')) await eventually(() => [...seen].join()).toContain('ALERTS')
-    // This server is not on Kubernetes
-    expect(await page.getByRole('alert').allInnerTexts()).toEqual(
-      path === 'monitors' ? [expect.stringContaining('--kubernetes.monitors')] : [],
-    )
+    expect(await page.getByRole('alert').allInnerTexts()).toEqual([])
     const ids = [...seen]
     expect(ids.length > 0).toBe(!path.endsWith('account'))
     await pictures(name)
@@ -207,6 +204,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     await eventually(() => page.getByRole('region', { name: 'Summary' }).innerText()).toMatch(/1 site down[^]*Sites down\s+1 of 2/)
     await open('targets')
     await eventually(text).toMatch(/Sites\s+down\s+\S+blog[^]*2 of 2 scraped\s+site down\s+\S+blog/)
+    expect(await text()).toMatch(/Sites down\s+1\s+of 2/)
     expect(await page.getByText('site down').count()).toBe(1)
     await pictures('dead-site')
   })

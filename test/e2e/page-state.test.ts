@@ -161,6 +161,14 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     await page.getByText('avg (level{job="a"})').waitFor()
   })
 
+  it('explores only the chosen value of a label', async () => {
+    await page.goto(`${server.url}/explore?job=a`)
+    await page.getByLabel('Label', { exact: true }).selectOption('instance')
+    const graph = page.waitForRequest(/query_range.*instance/)
+    const [value] = await page.getByLabel('Value of instance').selectOption({ index: 1 })
+    expect(parameter((await graph).url(), 'query')).toBe(`avg (level{job="a", instance="${value}"})`)
+  })
+
   it('switches off a filter that is on by default', async () => {
     await page.goto(`${alertmanager}/notifications?view=history`)
     await button('Notified').click()

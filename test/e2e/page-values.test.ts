@@ -157,8 +157,8 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
   it('shows times and durations in Explore', async () => {
     await page.goto(`${server.url}/explore?job=shop&search=seconds`)
     const card = (name) => page.getByRole('listitem').filter({ hasText: name }).getByRole('figure')
-    await eventually(() => card('backup').innerText()).toBe('2026-01-02 03:04:05')
-    await eventually(() => card('session').innerText()).toBe('5 min')
+    await eventually(() => card('backup').innerText()).toBe('2026-01-02 03:04:05 avg')
+    await eventually(() => card('session').innerText()).toBe('5 min avg')
     await page.getByRole('link', { name: 'session' }).click()
     const graph = page.locator('[data-plot]')
     await eventually(() => axisOf(graph)).toEqual(expect.arrayContaining(['1 min', '3 min']))

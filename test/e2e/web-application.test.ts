@@ -492,6 +492,11 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await page.goto(`${server.url}/explore?search=hostile`)
     await page.getByRole('link', { name: 'hostile' }).click()
     await page.getByText('avg (hostile)').waitFor()
+    await page.getByRole('button', { name: 'Average' }).waitFor()
+    await page
+      .getByRole('img', { name: /^Graph by / })
+      .first()
+      .waitFor()
     await page.getByRole('button', { name: 'Group by' }).first().click()
     await page.getByText(/avg by \(\w+\) \(hostile\)/).waitFor()
   })

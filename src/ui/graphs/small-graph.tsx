@@ -19,8 +19,8 @@ function extremesText(low: number, high: number, unit: string): string {
   return new Set(texts).size === 1 ? '' : texts.join(' – ')
 }
 
-/** @param expr returns one series. */
-export function SmallGraph({ expr, range }: { expr: string; range: SampledRange }) {
+/** @param expr returns one series. @param reading how it aggregates, such as `avg`. */
+export function SmallGraph({ expr, reading, range }: { expr: string; reading: string; range: SampledRange }) {
   const { place, isInView } = useInView()
   const parameters = { query: expr, ...timesOfQuery(range) }
   const load = (signal: AbortSignal) => callApi<SeriesData>('api/v1/query_range', parameters, signal)
@@ -37,7 +37,9 @@ export function SmallGraph({ expr, range }: { expr: string; range: SampledRange 
       {values.length > 0 ? (
         <>
           <figcaption>
-            <b title="The last value in the time range">{valueText(values.at(-1)!, unit)}</b>
+            <span>
+              <b title="The last value in the time range">{valueText(values.at(-1)!, unit)}</b> {reading}
+            </span>
             <span title="The lowest and the highest value">{extremesText(low, high, unit)}</span>
           </figcaption>
           <Sparkline

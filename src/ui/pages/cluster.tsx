@@ -56,7 +56,8 @@ export default function ClusterPage() {
         <Notice kind={down.length + lost > 0 ? 'bad' : 'warning'}>
           <b>{down.length > 0 ? `No response from ${down.map(({ name }) => name).join(', ')}.` : 'Replicas are missing.'}</b>{' '}
           {lost > 0 && `${lost === 1 ? '1 shard has' : `${lost} shards have`} no live replica, so query results are incomplete. `}
-          {short > 0 && `${short} of ${shards.length} shards ${short === 1 ? 'has' : 'have'} fewer than ${status.copies} live replicas.`}
+          {short > 0 &&
+            `${short} ${lost > 0 ? 'more' : `of ${shards.length} shards`} ${short === 1 ? 'has' : 'have'} fewer than ${status.copies} live replicas.`}
         </Notice>
       )}
       {status.warnings?.map((text) => (

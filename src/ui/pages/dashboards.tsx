@@ -1,7 +1,8 @@
 // /dashboards: all dashboards of this server by folder, with filters for titles and tags.
-import { Boxes, Folder, LayoutDashboard, Plus, SearchX, Upload } from 'lucide'
+import { Boxes, Folder, LayoutDashboard, Plus, SearchX, Star, Upload } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { DashboardList, ListedDashboard } from '../../../protocols/http/dashboards.ts'
+import type { WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { go, useChoices, useParameter } from '../navigation/address.ts'
 import { editsDashboards, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
@@ -15,10 +16,38 @@ import { Empty } from '../design/empty.tsx'
 import { Icon } from '../design/icon.tsx'
 import { Notice } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
+import { State } from '../design/state.tsx'
+import { remember, remembered } from '../browser/remembered.ts'
+import { combined, tag as expressionTag } from './overview/combined-query.ts'
 import styles from './dashboards/dashboard-list.module.css'
 
 const tagsMax = 12
 const isOfJob = ({ uid }: ListedDashboard): boolean => uid.startsWith('job:')
+const healthQuery = combined({ all: 'count by (job) (up)', up: 'sum by (job) (up)' })
+
+type Health = Readonly<{ all: number; up: number }>
+
+/** The targets of each job, by the uid of its dashboard. */
+function useJobHealth(isWanted: boolean): ReadonlyMap<string, Health> {
+  const { answer } = useApi<Readonly<{ result: readonly WireSeries[] }>>(isWanted ? 'api/v1/query' : '', { query: healthQuery }, 30_000)
+  const byUid = Map.groupBy(answer?.data.result ?? [], ({ metric }) => `job:${metric['job']}`)
+  const valueOf = (some: readonly WireSeries[], name: string): number =>
+    Number(some.find(({ metric }) => metric[expressionTag] === name)?.value?.[1])
+  return new Map(Array.from(byUid, ([uid, some]) => [uid, { all: valueOf(some, 'all'), up: valueOf(some, 'up') }]))
+}
+
+/** The uids of the dashboards that the user has starred in this browser. */
+function useStars(): [readonly string[], (uid: string) => void] {
+  const stored = (): string[] => remembered('stars')?.split('\n') ?? []
+  const [stars, setStars] = useState(stored)
+  const toggle = (uid: string): void => {
+    // Another tab may have changed the stars
+    const next = [...stored().filter((one) => one !== uid), ...(stars.includes(uid) ? [] : [uid])]
+    remember('stars', next.join('\n') || null)
+    setStars(next)
+  }
+  return [stars, toggle]
+}
 
 export default function DashboardsPage() {
   const [search, setSearch] = useParameter('search')
@@ -37,6 +66,18 @@ export default function DashboardsPage() {
   const folders = [...Map.groupBy(shown, ({ folder }) => folder)].sort(
     ([a, inA], [b, inB]) => rankOf(inA) - rankOf(inB) || a.localeCompare(b),
   )
+  const health = useJobHealth(all.some(isOfJob))
+  const [stars, toggleStar] = useStars()
+  const starred = shown.filter(({ uid }) => stars.includes(uid))
+  const entries = (some: readonly ListedDashboard[]) => (
+    <ul>
+      {some
+        .toSorted((a, b) => a.title.localeCompare(b.title))
+        .map((one) => (
+          <Entry key={one.uid} dashboard={one} health={health.get(one.uid)} isStarred={stars.includes(one.uid)} toggleStar={toggleStar} />
+        ))}
+    </ul>
+  )
   const problems = answer?.data.problems ?? []
   return (
     <>
@@ -48,20 +89,22 @@ export default function DashboardsPage() {
         )}
       </div>
       {problems.length > 0 && <Problems problems={problems} />}
+      {starred.length > 0 && (
+        <section class={styles.folder}>
+          <h2>
+            <Icon of={Star} /> Starred <small>{countText(starred.length)}</small>
+          </h2>
+          {entries(starred)}
+        </section>
+      )}
       {folders.map(([folder, some]) => (
         <section key={folder} class={styles.folder}>
-          {(folder !== '' || folders.length > 1) && (
+          {(folder !== '' || folders.length > 1 || starred.length > 0) && (
             <h2>
               <Icon of={Folder} /> {folder || 'General'} <small>{countText(some.length)}</small>
             </h2>
           )}
-          <ul>
-            {some
-              .toSorted((a, b) => a.title.localeCompare(b.title))
-              .map((one) => (
-                <Entry key={one.uid} dashboard={one} />
-              ))}
-          </ul>
+          {entries(some)}
         </section>
       ))}
       {answer !== null &&
@@ -114,7 +157,20 @@ function Create() {
   )
 }
 
-function Entry({ dashboard }: { dashboard: ListedDashboard }) {
+const JobHealth = ({ all, up }: Health) => (
+  <State of={up < all ? 'bad' : 'good'}>
+    {countText(up < all ? all - up : up)} of {countText(all)} {all === 1 ? 'target' : 'targets'} {up < all ? 'down' : 'up'}
+  </State>
+)
+
+type EntryProps = Readonly<{
+  dashboard: ListedDashboard
+  health: Health | undefined
+  isStarred: boolean
+  toggleStar: (uid: string) => void
+}>
+
+function Entry({ dashboard, health, isStarred, toggleStar }: EntryProps) {
   const { uid, title, tags, panels, drawn } = dashboard
   const size = `${drawn === panels ? '' : `${drawn} of `}${panels} ${panels === 1 ? 'panel' : 'panels'}`
   return (
@@ -122,8 +178,15 @@ function Entry({ dashboard }: { dashboard: ListedDashboard }) {
       <Icon of={isOfJob(dashboard) ? Boxes : LayoutDashboard} />
       <a href={`dashboard?${new URLSearchParams({ uid }).toString()}`}>{title}</a>
       <span>
-        {isOfJob(dashboard) ? 'Generated from its metrics' : [size, ...(tags.length > 0 ? [tags.slice(0, 6).join(', ')] : [])].join(' · ')}
+        {health !== undefined ? (
+          <JobHealth {...health} />
+        ) : isOfJob(dashboard) ? (
+          'Generated from its metrics'
+        ) : (
+          [size, ...(tags.length > 0 ? [tags.slice(0, 6).join(', ')] : [])].join(' · ')
+        )}
       </span>
+      <Button kind="plain" icon={Star} label={`Star ${title}`} aria-pressed={isStarred} onClick={() => toggleStar(uid)} />
     </li>
   )
 }

@@ -2,7 +2,8 @@
 import { ScanEye, SearchX } from 'lucide'
 import type { MonitorsStatus } from '../../../protocols/http/monitor-responses.ts'
 import { useChoices, useParameter } from '../navigation/address.ts'
-import { useApi } from '../server/load.ts'
+import { ApiFailure, callApi } from '../server/api.ts'
+import { useLoad } from '../server/load.ts'
 import { Chips, Filter } from '../design/choices.tsx'
 import { matches, countText } from '../text.ts'
 import { Problem } from '../design/notice.tsx'
@@ -26,17 +27,36 @@ const states = {
 const shownState = ({ state, scrapePools, targets }: Resource): keyof typeof states =>
   state === 'used' && scrapePools.length > 0 && targets === 0 ? 'idle' : state
 
+/** `off` if the server reads no resources. */
+async function loadMonitors(signal: AbortSignal): Promise<MonitorsStatus | 'off'> {
+  try {
+    return (await callApi<MonitorsStatus>('api/promhive/monitors', {}, signal)).data
+  } catch (thrown) {
+    if (thrown instanceof ApiFailure && thrown.kind === 'not_found') return 'off'
+    throw thrown
+  }
+}
+
 export default function MonitorsPage() {
   const [search, setSearch] = useParameter('search')
   const [chosen, choose] = useChoices('state')
-  const { answer } = useApi<MonitorsStatus>('api/promhive/monitors', {}, 10_000)
-  const { problems, resources } = answer?.data ?? { problems: [], resources: [] }
+  const { answer } = useLoad('monitors', loadMonitors, { everyMs: 10_000 })
+  const { problems, resources } = answer === null || answer === 'off' ? { problems: [], resources: [] } : answer
   const found = resources.filter(
     (resource) =>
       (chosen.length === 0 || chosen.includes(shownState(resource))) &&
       matches(search, `${resource.kind} ${resource.namespace}/${resource.name} ${resource.reason}`),
   )
   const [shown, more] = useFirst(found, 200, 500)
+  if (answer === 'off')
+    return (
+      <>
+        <PageHeader title="Monitors" />
+        <Empty icon={ScanEye} title="This server reads no resources of prometheus-operator.">
+          Start it with <code>--kubernetes.monitors</code> to use ServiceMonitors, PodMonitors and PrometheusRules.
+        </Empty>
+      </>
+    )
   return (
     <>
       <PageHeader title="Monitors" about="The resources of prometheus-operator in this Kubernetes cluster." />

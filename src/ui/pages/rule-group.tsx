@@ -17,6 +17,7 @@ import { timeText } from '../text.ts'
 import { defaultNamespace, deleteGroup, groupLink, saveGroup, textOf, versionsOf, type GroupAddress } from './rules/requests.ts'
 import styles from './rules/rule-group.module.css'
 import { useChange } from './rules/use-change.ts'
+import { YamlInput } from './rules/yaml-input.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
 
 /** A text, and the saved version that it began from; '' for none. */
@@ -91,16 +92,7 @@ function Editor({ opened }: { opened: GroupAddress }) {
               onInput={(event) => setAddress({ namespace: event.currentTarget.value })}
             />
           </label>
-          <label>
-            The group, as in a rule file
-            <textarea
-              required
-              spellcheck={false}
-              readOnly={isBusy}
-              value={text}
-              onInput={(event) => edit({ text: event.currentTarget.value, version })}
-            />
-          </label>
+          <YamlInput label="The group, as in a rule file" text={text} isReadOnly={isBusy} set={(next) => edit({ text: next, version })} />
           <p class="hint small">
             {address.tenant !== '' && `Its rules read and write only the series of ${address.tenant}. `}
             {saved.version !== '' && 'To rename it, save a new group and delete this one.'}

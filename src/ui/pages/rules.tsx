@@ -21,6 +21,8 @@ import { GroupCard, isBroken, isInState, type Group, type Rule } from './rules/g
 import { groupLink, savesRules } from './rules/requests.ts'
 
 const stateOf = (rule: Rule): string => (rule.health === 'ok' && rule.emptySelectors !== undefined ? 'empty' : rule.health)
+/** A rule that fires is also found by its health. */
+const statesOf = (rule: Rule): readonly string[] => [stateOf(rule), ...(isInState(rule, 'firing') ? ['firing'] : [])]
 /** The share of its interval that a group's evaluation takes. */
 const loadOf = (group: Group): number => group.evaluationTime / group.interval
 
@@ -36,7 +38,7 @@ export default function RulesPage() {
       group,
       rules: group.rules.filter(
         (rule) =>
-          (health.length === 0 || health.includes(stateOf(rule))) &&
+          (health.length === 0 || statesOf(rule).some((state) => health.includes(state))) &&
           matches(search, `${group.name} ${group.file} ${rule.name} ${rule.query}`),
       ),
     }))
@@ -61,7 +63,10 @@ export default function RulesPage() {
       <div class="bar">
         <Filter value={search} set={setSearch} what="rules" placeholder="Filter by name, group, file or expression" isWide />
         <Chips
-          chips={stateChips({ err: 'Failing', empty: 'No series', ok: 'OK', unknown: 'Unknown' }, rules.map(stateOf))}
+          chips={stateChips(
+            { firing: 'Firing', err: 'Failing', empty: 'No series', ok: 'OK', unknown: 'Unknown' },
+            rules.flatMap(statesOf),
+          )}
           chosen={health}
           choose={chooseHealth}
           waits={answer === null}

@@ -14,6 +14,9 @@ import { countText } from '../text.ts'
 import { ChosenPool } from './targets/chosen-pool.tsx'
 import { DiscoveredTargets } from './targets/discovered-targets.tsx'
 
+/** Each open pool makes a request, so only the first few small ones open by themselves. */
+const [openPoolsMax, smallPoolMax] = [8, 10]
+
 export default function DiscoveryPage() {
   const { answer } = useApi<Readonly<{ scrapePools: readonly string[] }>>('api/v1/scrape_pools', {}, 30_000)
   const dropped = useApi<Readonly<{ droppedTargetCounts: Readonly<Record<string, number>> }>>('api/v1/targets', { state: 'dropped', scrapePool: '-' }, 30_000) // prettier-ignore
@@ -67,13 +70,14 @@ export default function DiscoveryPage() {
         ) : (
           <Empty icon={SearchX} title={isSearched || pool !== '' ? 'No discovered target matches the filter.' : 'No target was dropped.'} />
         ))}
-      {shown.map((name) => {
+      {shown.map((name, i) => {
         const [keptCount, droppedCount] = [keptIn.get(name) ?? 0, droppedIn.get(name) ?? 0]
+        const isSmall = isCounted && keptCount + droppedCount <= smallPoolMax
         return (
           <FoldCard
             key={`${name} ${search === '' ? '' : 'searched'}`}
             title={name}
-            opens={pools.length <= (search === '' ? 3 : 20) && (!isSearched || isCounted)}
+            opens={(isSmall && i < openPoolsMax) || (pools.length <= (search === '' ? 3 : 20) && (!isSearched || isCounted))}
             aside={
               <>
                 {fails(name) && (

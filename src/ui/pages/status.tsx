@@ -1,5 +1,5 @@
 // /status: information about this server, its running queries and its slowest ones.
-import { CircleStop } from 'lucide'
+import { AppWindow, CircleStop } from 'lucide'
 import type { BuildInfoData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
 import { Button } from '../design/button.tsx'
@@ -17,6 +17,7 @@ import { nowMs } from '../server/clock.ts'
 import { useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { agoText, clockText, durationText, queryLink, roughly, timeText } from '../text.ts'
+import { tag } from './overview/combined-query.ts'
 import styles from './status/server-queries.module.css'
 
 export default function StatusPage() {
@@ -92,7 +93,25 @@ function Queries() {
 }
 
 /** The link leads to the whole query. */
-const queryLengthMax = 200
+const [queryLengthMax, ownLengthMax] = [200, 70]
+
+/** Queries that the pages generate are labelled and kept short, so that those of users stand out. */
+function QueryText({ query }: Readonly<{ query: string }>) {
+  if (query.includes(`"${tag}"`))
+    return (
+      <>
+        <State of="off" icon={AppWindow} isBadge>
+          Promhive UI
+        </State>{' '}
+        <code class="quiet">{query.slice(0, ownLengthMax)} …</code>
+      </>
+    )
+  return (
+    <code>
+      <Highlighted text={query.length > queryLengthMax ? `${query.slice(0, queryLengthMax)} …` : query} language="promql" />
+    </code>
+  )
+}
 
 const QueryList = ({ queries, stop }: Readonly<{ queries: readonly QueryOfServer[]; stop: ((id: number) => void) | null }>) => (
   <List class={styles.queries}>
@@ -100,9 +119,7 @@ const QueryList = ({ queries, stop }: Readonly<{ queries: readonly QueryOfServer
       <li key={id}>
         <b class="number">{durationText(tookMs)}</b>
         <a href={queryLink(query)}>
-          <code>
-            <Highlighted text={query.length > queryLengthMax ? `${query.slice(0, queryLengthMax)} …` : query} language="promql" />
-          </code>
+          <QueryText query={query} />
         </a>
         <span class={styles.origin}>
           <span class="name">{client}</span>

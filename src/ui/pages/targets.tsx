@@ -35,7 +35,6 @@ export default function TargetsPage() {
   const [shownPools, morePools] = useFirst(pools, 50, 200)
   const listedSites = pool === '' && search === '' && (health.length === 0 || health.includes('down')) ? deadSites : []
   const isFiltered = pool !== '' || search !== '' || health.length > 0
-  const upName = deadSites.length > 0 ? 'Scraped' : 'Up'
   return (
     <>
       <PageHeader title="Targets" />
@@ -44,7 +43,7 @@ export default function TargetsPage() {
         <Chips
           chips={[
             { value: 'down', name: 'Down', count: counts.down },
-            { value: 'up', name: upName, count: counts.up },
+            { value: 'up', name: 'Up', count: counts.up },
             { value: 'unknown', name: 'Not scraped yet', count: counts.unknown },
           ]}
           chosen={health}
@@ -53,7 +52,7 @@ export default function TargetsPage() {
         />
         <ChosenPool name={pool} clear={() => setPool('')} />
       </div>
-      {answer !== null && pools.length > 0 && <Figures of={answer.data} upName={upName} />}
+      {answer !== null && pools.length > 0 && <Figures of={answer.data} sitesDown={listedSites.length} sites={sites.all.length} />}
       <Sites loaded={sites.loaded} all={listedSites} />
       {reasons.length > 0 && <Reasons all={reasons} down={counts.down} choose={(words) => setSearch(search === words ? '' : words)} />}
       {pools.length > 0 && <h2>Scrape pools</h2>}
@@ -82,19 +81,24 @@ export default function TargetsPage() {
   )
 }
 
-function Figures({ of: { counts, pools }, upName }: Readonly<{ of: TargetsOverview; upName: string }>) {
+function Figures({ of: { counts, pools }, sitesDown, sites }: Readonly<{ of: TargetsOverview; sitesDown: number; sites: number }>) {
   const failing = pools.filter(({ down }) => down > 0).length
   const listed = pools.flatMap(({ targets }) => targets)
   const [slowest] = listed.filter(({ health }) => health !== 'unknown').sort((a, b) => b.lastScrapeDuration - a.lastScrapeDuration)
   const isComplete = listed.length === sizeOf(counts)
   return (
     <KeyFigures>
-      <KeyFigure name={upName} value={countText(counts.up)} suffix={`of ${countText(sizeOf(counts))}`}>
+      <KeyFigure name="Targets up" value={countText(counts.up)} suffix={`of ${countText(sizeOf(counts))}`}>
         <ShareBar shares={healthShares(counts)} />
       </KeyFigure>
-      <KeyFigure name="Down" value={countText(counts.down)}>
+      <KeyFigure name="Targets down" value={countText(counts.down)}>
         {failing > 0 && <State of="bad">in {failing === 1 ? '1 pool' : `${countText(failing)} pools`}</State>}
       </KeyFigure>
+      {sitesDown > 0 && (
+        <KeyFigure name="Sites down" value={countText(sitesDown)} suffix={`of ${countText(sites)}`}>
+          <State of="bad">{sitesDown === 1 ? 'its probe fails' : 'their probes fail'}</State>
+        </KeyFigure>
+      )}
       <KeyFigure name="Scrape pools" value={countText(pools.length)}>
         {failing > 0 && `${countText(pools.length - failing)} without errors`}
       </KeyFigure>

@@ -155,11 +155,11 @@ function Figures({ counts, growth, isTop }: Readonly<{ counts: TsdbStatusData; g
   return (
     <KeyFigures>
       <KeyFigure
-        name="Active series"
+        name="Series in memory"
         value={countText(isTop ? head.numSeries : totalSeries)}
         suffix={isTop ? undefined : `of ${countText(head.numSeries)}`}
       >
-        {!isTop && <ShareBar shares={[['plain', totalSeries]]} total={head.numSeries} />}
+        {isTop ? 'including ended series' : <ShareBar shares={[['plain', totalSeries]]} total={head.numSeries} />}
       </KeyFigure>
       <KeyFigure name="New series" value={growth === undefined ? '–' : countText(growth.addedSeries)}>
         {growth !== undefined && `since ${clockText(growth.sinceMs)}`}
@@ -180,10 +180,10 @@ function Cause({ growth, scope }: { growth: GrowthData; scope: Scope }) {
   const { job, metric, label, labelValues } = cause
   return (
     <p class="name">
-      <b>{countText(addedSeries)}</b> series {addedSeries === 1 ? 'is' : 'are'} new since {clockText(sinceMs)}.{' '}
+      Since {clockText(sinceMs)}, there {addedSeries === 1 ? 'is' : 'are'} <b>{countText(addedSeries)}</b> new series.{' '}
       {scope.metric === '' && (
         <>
-          {Math.round((100 * seriesByMetricName[0]!.added) / addedSeries)} % of them belong to{' '}
+          Of these, {Math.round((100 * seriesByMetricName[0]!.added) / addedSeries)}% belong to{' '}
           <ScopeLink to={{ job, metric, label: '' }}>{metric}</ScopeLink>
           {job !== '' && scope.job === '' && <>, mostly in the job {job}</>}.{' '}
         </>

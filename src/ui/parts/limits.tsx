@@ -89,6 +89,7 @@ export function SeriesLimits() {
       </Table>
       <p class="hint small">
         {limits.length > limitsShown && `These are the ${limitsShown} fullest. `}A limit refuses only new series. Lowering it removes none.
+        Series that have ended do not count.
       </p>
     </section>
   )

@@ -80,8 +80,8 @@ export function Navigation({ links, here, openPalette, openPreferences, account 
       </nav>
       <div class={styles.tools}>
         {account}
-        <Button kind="plain" icon={Settings2} label={`Preferences and keys; times are in ${zoneText()}`} onClick={openPreferences}>
-          <span>{zoneText()}</span>
+        <Button kind="plain" icon={Settings2} label={`Preferences; times are in ${zoneText()}`} onClick={openPreferences}>
+          <span>Preferences</span> <small>{zoneText()}</small>
         </Button>
         <Button
           kind="plain"

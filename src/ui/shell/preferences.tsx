@@ -1,4 +1,4 @@
-// Settings that are stored in the browser: colours, time zone, what the pages show, keys.
+// Settings that are stored in the browser: theme, time zone, what the pages show, keys.
 import { useState } from 'preact/hooks'
 import { serves } from '../navigation/address.ts'
 import { remembered } from '../browser/remembered.ts'
@@ -30,7 +30,7 @@ export const keys: readonly (readonly [keys: string, what: string])[] = [
 /** Switches for the pages of a Prometheus. */
 const switches: readonly (readonly [Setting, string])[] = [
   ['history', 'Keep a history of queries'],
-  ['completion', 'Complete expressions'],
+  ['completion', 'Autocomplete expressions'],
   ['linter', 'Mark errors in expressions'],
   ['warnings', 'Show warnings about results'],
   ['annotations', 'Show all annotations in the list of alerts'],
@@ -42,27 +42,31 @@ export function Preferences({ close }: { close: () => void }) {
   const [size, setSize] = useState(shownMax)
   const own = Intl.DateTimeFormat().resolvedOptions().timeZone
   return (
-    <Dialog title="Preferences and keys" close={close}>
+    <Dialog title="Preferences" close={close}>
       <label class={styles.setting}>
-        Colours
+        Theme
         <Choice
           value={theme}
           choose={(next) => {
             setTheme(next as Theme)
             chooseTheme(next as Theme)
           }}
-          options={[['', 'as the system'], 'light', 'dark']}
+          options={[
+            ['', 'System'],
+            ['light', 'Light'],
+            ['dark', 'Dark'],
+          ]}
         />
       </label>
       <label class={styles.setting}>
-        Times are shown in
+        Time zone
         <Choice
           value={zone}
           choose={(next) => {
             setZone(next)
             chooseZone(next)
           }}
-          options={[['', `the browser's zone: ${own}`], 'UTC', ...Intl.supportedValuesOf('timeZone')]}
+          options={[['', `Browser (${own})`], 'UTC', ...Intl.supportedValuesOf('timeZone')]}
         />
       </label>
       {serves === 'prometheus' && (
@@ -83,8 +87,8 @@ export function Preferences({ close }: { close: () => void }) {
           </label>
         </>
       )}
-      <Switch name="letters" text="Keys that are a single letter or sign" />
-      <h3>Keys</h3>
+      <Switch name="letters" text="Single-key shortcuts" />
+      <h3>Keyboard shortcuts</h3>
       <dl class={styles.keys}>
         {keys.map(([name, what]) => (
           <Fragment key={name}>

@@ -1,6 +1,7 @@
 // What the metrics explorer makes of names and metadata.
 import { expect, it } from 'vitest'
 import { metricsOf } from '../../../protocols/http/metric-types.ts'
+import { inListOrder } from '../../../src/ui/pages/explore/metric-order.ts'
 import { expressionOf } from '../../../src/ui/queries/metrics.ts'
 
 const metadata = {
@@ -32,4 +33,16 @@ it('believes a declared type more than a name', () => {
   const declared = Object.fromEntries(gauges.map((name) => [name, [{ type: 'gauge', help: '' }]]))
   expect(metricsOf(gauges, declared).map(({ name, type }) => [name, type])).toEqual(gauges.map((name) => [name, 'gauge']))
   expect(metricsOf(gauges, { handles: declared.handles }).map(({ type }) => type)).toEqual(['gauge', 'counter', 'histogram'])
+})
+
+it("lists an application's metrics before an exporter's, and those of the monitoring last", () => {
+  const names = ['ALERTS', 'alertmanager_alerts', 'node_load1', 'node_load5', 'node_uname_info', 'shop_orders_total']
+  expect(inListOrder(names.map((name) => ({ name }))).map(({ name }) => name)).toEqual([
+    'shop_orders_total',
+    'node_load1',
+    'node_load5',
+    'ALERTS',
+    'alertmanager_alerts',
+    'node_uname_info',
+  ])
 })

@@ -4,6 +4,7 @@ import { alertChanges } from '../../../src/ui/pages/overview/alert-changes.ts'
 import { tag } from '../../../src/ui/pages/overview/combined-query.ts'
 import { headlineOf } from '../../../src/ui/pages/overview/headline.ts'
 import { servicesOf, sourcesOf } from '../../../src/ui/pages/overview/service-rows.ts'
+import { targetChanges } from '../../../src/ui/pages/overview/target-changes.ts'
 
 const well = {
   data: 'reliable',
@@ -84,5 +85,27 @@ it('lists alerts that begin together once, and leaves out what is outside of the
     '21 started firing: 2 alerts',
     '30 ended: c · after 9 min',
     '40 started firing: d',
+  ])
+})
+
+it('joins processes that start together, but not the starts of one process', () => {
+  const event = (minute, instance, job, text = 'started') => ({
+    atMs: minute * 60_000,
+    text: `${instance} (${job}) ${text}`,
+    labels: { instance, job },
+    level: 'off',
+  })
+  const events = [
+    event(1, 'a', 'node'),
+    event(2, 'b', 'shop'),
+    event(2, 'c', 'node', 'booted'),
+    event(10, 'a', 'node'),
+    event(11, 'a', 'node'),
+  ]
+  expect(targetChanges(events).map(({ subject, text, detail }) => `${subject} ${text}: ${detail}`)).toEqual([
+    'c booted: node',
+    'a started: node',
+    'a started: node',
+    '2 processes started: node, shop',
   ])
 })

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks'
 import { tenantUid, type DashboardData } from '../../../../protocols/http/dashboards.ts'
 import { goTo } from '../../navigation/address.ts'
 import { Problem } from '../../design/notice.tsx'
+import { DropZone } from './drop-zone.tsx'
 import { FormDialog, TitleInput } from './form-dialog.tsx'
 import { newDashboardTitle } from './titles.ts'
 import { fileText } from './file-text.ts'
@@ -66,10 +67,7 @@ export function ImportDashboard({ close }: Closable) {
   }
   return (
     <FormDialog title="Import a dashboard" action={isTaken ? 'Import as a copy' : 'Import'} act={act} close={close} discard={discard}>
-      <label>
-        File
-        <input type="file" accept=".json,application/json" onChange={(event) => load(event.currentTarget.files?.[0])} />
-      </label>
+      <DropZone choose={load} />
       <Problem text={fileProblem} />
       <label>
         JSON, as Grafana exports it

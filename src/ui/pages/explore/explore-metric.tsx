@@ -1,5 +1,5 @@
-// One metric of /explore: its graph, and all labels with their values. A click groups by a label, or selects a value.
-import { Split, SquareCode, X } from 'lucide'
+// One metric of /explore: its graph, and a graph for each label. A click groups by a label, or selects a value.
+import { SquareCode, X } from 'lucide'
 import { useMemo } from 'preact/hooks'
 import type { Metric } from '../../../../protocols/http/metric-types.ts'
 import { useParameter } from '../../navigation/address.ts'
@@ -12,7 +12,7 @@ import { Icon } from '../../design/icon.tsx'
 import { Long, MetricName } from '../../design/labels.tsx'
 import { PageHeader } from '../../design/page-header.tsx'
 import { Problem } from '../../design/notice.tsx'
-import { countText, queryLink, type LabelSet } from '../../text.ts'
+import { queryLink } from '../../text.ts'
 import { stepOf } from '../../graphs/resolution.ts'
 import { useQueries } from '../query/query-answers.ts'
 import { Results } from '../query/query-results.tsx'
@@ -22,12 +22,12 @@ import { formOf } from '../../server/api.ts'
 import { TimePicker, type RangeProps } from '../../time/time-picker.tsx'
 import { durationOf } from '../../time/times.ts'
 import styles from './explore-metric.module.css'
-
-type Vector = Readonly<{ result: readonly Readonly<{ metric: LabelSet; value: readonly [number, string] }>[] }>
+import { LabelCard } from './label-card.tsx'
 
 const quantiles: Readonly<Record<string, number>> = { p50: 0.5, p90: 0.9, p99: 0.99 }
 const labelsMax = 24
-const valuesMax = 8
+/** The name of the one line that all series are aggregated to. A histogram's line is named after its quantile. */
+const lineNames = { counter: 'Total', gauge: 'Average', summary: 'Mean', unknown: 'Average' }
 
 export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric: Metric }>) {
   const [by, setBy] = useParameter('by')
@@ -39,6 +39,16 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
   const [rangeMs, endMs] = [sampled.endMs - sampled.startMs, range.to === 'now' ? null : sampled.endMs]
   const stepMs = stepOf({ density: 'medium' }, rangeMs)
   const queries = useQueries({ exprs: [expr], isRange: true, rangeMs, endMs, stepMs, compareMs: 0 }, false)
+  const lineName = metric.type === 'histogram' ? (quantile in quantiles ? quantile : 'p90') : lineNames[metric.type]
+  const answers = useMemo(
+    () =>
+      queries.answers.map((answer) =>
+        by === '' && answer.expr === expr
+          ? { ...answer, series: answer.series.map((one) => ({ ...one, metric: { __name__: lineName } })) }
+          : answer,
+      ),
+    [queries.answers],
+  )
   const times = formOf({
     'g0.range_input': durationOf(Math.round(rangeMs / 1000) * 1000),
     'g0.end_input': endMs === null ? [] : new Date(endMs).toISOString().slice(0, 19).replace('T', ' '),
@@ -58,49 +68,49 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
       >
         <TimePicker range={range} set={set} />
       </PageHeader>
-      <div class={styles.layout}>
-        <section class="box">
-          <div class={styles.expression} data-undimmed>
-            <code>
-              <Long text={expr} />
-            </code>
-            {metric.type === 'histogram' && (
-              <Segments label="Quantile" value={quantile} choose={setQuantile} options={Object.keys(quantiles).map((one) => [one, one])} />
-            )}
-            <LinkButton icon={SquareCode} href={`${queryLink(expr)}&${times.toString()}`}>
-              Open in Query
-            </LinkButton>
-          </div>
-          {(filters.length > 0 || by !== '') && (
-            <div class="bar" data-undimmed>
-              {filters.map((one) => (
-                <Removable key={one.name} title="Remove this filter" text={matchersText([one])} remove={() => release(one)} />
-              ))}
-              {by !== '' && <Removable title="Remove this grouping" text={`Grouped by ${by}`} remove={() => setBy('')} />}
-            </div>
+      <section class="box">
+        <div class={styles.expression} data-undimmed>
+          <code>
+            <Long text={expr} />
+          </code>
+          {metric.type === 'histogram' && (
+            <Segments label="Quantile" value={quantile} choose={setQuantile} options={Object.keys(quantiles).map((one) => [one, one])} />
           )}
-          {queries.problems.map((text) => (
-            <Problem key={text} text={text} />
-          ))}
-          {queries.isRunning && queries.answers.length === 0 && <Problem text="" waits />}
-          {queries.isPrevious && <Previous what="results" />}
-          <Results isRange answers={queries.answers} isStacked={false} showsExemplars={false} zoom={sampled.zoom} />
-        </section>
-        <section class={styles.labels} aria-label="Labels">
-          {names.slice(0, labelsMax).map((name) => (
-            <LabelValues
-              key={name}
-              name={name}
-              metric={metric}
-              filters={filters}
-              endMs={endMs}
-              isSplit={by === name}
-              split={() => setBy(by === name ? '' : name)}
-              keep={keep}
-            />
-          ))}
-        </section>
-      </div>
+          <LinkButton icon={SquareCode} href={`${queryLink(expr)}&${times.toString()}`}>
+            Open in Query
+          </LinkButton>
+        </div>
+        {(filters.length > 0 || by !== '') && (
+          <div class="bar" data-undimmed>
+            {filters.map((one) => (
+              <Removable key={one.name} title="Remove this filter" text={matchersText([one])} remove={() => release(one)} />
+            ))}
+            {by !== '' && <Removable title="Remove this grouping" text={`Grouped by ${by}`} remove={() => setBy('')} />}
+          </div>
+        )}
+        {queries.problems.map((text) => (
+          <Problem key={text} text={text} />
+        ))}
+        {queries.isRunning && queries.answers.length === 0 && <Problem text="" waits />}
+        {queries.isPrevious && <Previous what="results" />}
+        <Results isRange answers={answers} isStacked={false} showsExemplars={false} zoom={sampled.zoom} />
+      </section>
+      <section class={styles.labels} aria-label="Labels">
+        {names.slice(0, labelsMax).map((name) => (
+          <LabelCard
+            key={name}
+            name={name}
+            metric={metric}
+            filters={filters}
+            quantile={quantiles[quantile]}
+            range={sampled}
+            endMs={endMs}
+            isSplit={by === name}
+            split={() => setBy(by === name ? '' : name)}
+            keep={keep}
+          />
+        ))}
+      </section>
     </>
   )
 }
@@ -110,52 +120,3 @@ const Removable = ({ title, text, remove }: Readonly<{ title: string; text: stri
     <span>{text}</span> <Icon of={X} />
   </Button>
 )
-
-type ValuesProps = Readonly<{
-  name: string
-  metric: Metric
-  filters: readonly Matcher[]
-  /** The time at which series are counted; null for now. */
-  endMs: number | null
-  isSplit: boolean
-  split: () => void
-  keep: (name: string, value: string) => void
-}>
-
-function LabelValues({ name, metric, filters, endMs, isSplit, split, keep }: ValuesProps) {
-  const label = /^[a-zA-Z_]\w*$/.test(name) ? name : JSON.stringify(name)
-  const { answer } = useApi<Vector>('api/v1/query', {
-    query: `sort_desc(count by (${label}) (${selectorOf(metric, filters)}))`,
-    limit: '1000',
-    time: endMs === null ? [] : String(endMs / 1000),
-  })
-  const values = answer?.data.result ?? []
-  const seriesMax = Number(values[0]?.value[1])
-  return (
-    <section class={styles.values}>
-      <div>
-        <h2 class="name">{name}</h2>
-        <span class="quiet small">{answer !== null && `${countText(values.length)} ${values.length === 1 ? 'value' : 'values'}`}</span>
-        {values.length > 1 && (
-          <Button class="push" isSmall icon={Split} aria-pressed={isSplit} aria-label={`Group by ${name}`} onClick={split}>
-            Group by
-          </Button>
-        )}
-      </div>
-      {values.slice(0, valuesMax).map(({ metric: own, value }) => (
-        <Button
-          key={own[name]}
-          kind="plain"
-          isSmall
-          class={styles.value}
-          style={{ '--share': `${(100 * Number(value[1])) / seriesMax}%` }}
-          title="Filter by this value"
-          onClick={() => keep(name, own[name] ?? '')}
-        >
-          <span>{own[name]?.slice(0, 200) ?? '(none)'}</span> <small>{countText(Number(value[1]))} series</small>
-        </Button>
-      ))}
-      {values.length > valuesMax && <p class="quiet small">{countText(values.length - valuesMax)} more</p>}
-    </section>
-  )
-}

@@ -14,7 +14,11 @@ export const isUnused = ({ rules, dashboards, queriedMs, isGenerated }: MetricUs
   rules.length + dashboards.length === 0 && queriedMs === null && !isGenerated
 
 export const UseMark = ({ use }: { use: MetricUse | undefined }) =>
-  use !== undefined && isUnused(use) ? <State of="off">unused</State> : null
+  use !== undefined && isUnused(use) ? (
+    <State of="off" isBadge>
+      unused
+    </State>
+  ) : null
 
 export function MetricUses({ data, job }: { data: MetricUseData; job: string }) {
   const [use] = data.metrics

@@ -9,7 +9,7 @@ import { countText, roughly } from '../../text.ts'
 /** Reads as `subject` followed by `text`. */
 export type Change = Readonly<{ atMs: number; level: StateKind; subject: string; text: string; detail: string; link: string }>
 
-/** Alerts with the same name that begin or end within this time are one entry, because one cause often has many alerts. */
+/** Events of the same kind within this time are one entry, because one cause often has many of them. */
 const togetherMs = 120_000
 
 type Event = Readonly<{ atMs: number; isEnd: boolean; incident: ListedIncident }>
@@ -23,15 +23,18 @@ export function alertChanges(incidents: readonly ListedIncident[], range: Range)
     )
     .sort((a, b) => b.atMs - a.atMs)
   const kinds = Map.groupBy(events, ({ isEnd, incident }) => `${isEnd ? incident.endReason : 'fired'} ${incident.labels['alertname']}`)
-  return [...kinds.values()].flatMap((some) => {
-    const groups: Event[][] = []
-    for (const event of some) {
-      const group = groups.at(-1)
-      if (group !== undefined && group[0]!.atMs - event.atMs <= togetherMs) group.push(event)
-      else groups.push([event])
-    }
-    return groups.map((group) => changeOf(group, range))
-  })
+  return [...kinds.values()].flatMap((some) => bursts(some).map((group) => changeOf(group, range)))
+}
+
+/** Groups events that are close in time. @param events the latest first. */
+export function bursts<T extends Readonly<{ atMs: number }>>(events: readonly T[]): T[][] {
+  const groups: T[][] = []
+  for (const event of events) {
+    const group = groups.at(-1)
+    if (group !== undefined && group[0]!.atMs - event.atMs <= togetherMs) group.push(event)
+    else groups.push([event])
+  }
+  return groups
 }
 
 function changeOf(group: readonly Event[], range: Range): Change {

@@ -5,14 +5,13 @@ import type { IncidentList } from '../../../../protocols/http/incidents.ts'
 import { State } from '../../design/state.tsx'
 import { incidentsApi, inSeconds, listLink, type Range } from '../../incidents/incident-text.ts'
 import { useNearby } from '../../incidents/nearby-events.ts'
-import type { NearbyEvent } from '../../incidents/target-events.ts'
-import { formOf } from '../../server/api.ts'
 import { isReliable, useApi } from '../../server/load.ts'
 import { clockText, timeText } from '../../text.ts'
 import type { TimeRange } from '../../time/range.ts'
 import { alertChanges, type Change } from './alert-changes.ts'
 import styles from './overview-changes.module.css'
 import { NoRows, OverviewSection } from './section.tsx'
+import { targetChanges } from './target-changes.ts'
 import { ShowMore } from './trends.tsx'
 
 const [firstRows, moreRows] = [7, 50]
@@ -36,7 +35,7 @@ function ChangeList({ range }: Props) {
   const { related = [], elsewhere = [], notes = [], gaps = [] } = nearby.answer ?? {}
   const all = [
     ...alertChanges(incidents.answer?.data.incidents ?? [], range),
-    ...[...related, ...elsewhere].filter(({ link }) => link === undefined).map(targetChange),
+    ...targetChanges([...related, ...elsewhere].filter(({ link }) => link === undefined)),
   ].sort((a, b) => b.atMs - a.atMs)
   const limits = [
     ...(ofTargets.startMs > range.startMs ? [`Changes of targets cover only the last ${targetHours} hours of the range.`] : []),
@@ -58,12 +57,6 @@ function ChangeList({ range }: Props) {
       {limits.length > 0 && <p class="hint small">{limits.join(' ')}</p>}
     </>
   )
-}
-
-function targetChange({ atMs, text, labels: { instance = '', job = '' }, level }: NearbyEvent): Change {
-  const link = `targets?${formOf({ search: instance || job }).toString()}`
-  // The text of an event begins with its target
-  return { atMs, level, subject: instance || job, text: text.replace(`${instance} (${job})`.trim(), '').trim(), detail: job, link }
 }
 
 const Entry = ({ atMs, level, subject, text, detail, link }: Change) => (

@@ -15,6 +15,7 @@ import { OrderItems, PausedBadge } from '../../parts/order-items.tsx'
 import { CopyButton, Highlighted } from '../../parts/source-code.tsx'
 import { takesOrders, useFlags } from '../../server/flags.ts'
 import { agoText, countText, durationText, queryLink, seriesText } from '../../text.ts'
+import { durationOf } from '../../time/times.ts'
 import { draftOfRule } from '../draft/draft-rule.ts'
 import { EmptySelectors, hasVanished } from './empty-selectors.tsx'
 import { groupLink, savesRules } from './requests.ts'
@@ -127,7 +128,7 @@ function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
       </span>
       <span class={styles.title}>
         <b class="name">{rule.name}</b>
-        {rule.type === 'alerting' && rule.duration > 0 && <span class="quiet small">for {durationText(rule.duration * 1000)}</span>}
+        {rule.type === 'alerting' && rule.duration > 0 && <code class="quiet">for: {durationOf(rule.duration * 1000)}</code>}
         <Labels labels={rule.labels} />
         {rule.emptySelectors !== undefined && (
           <State of={hasVanished(rule) ? 'bad' : 'off'} isBadge>

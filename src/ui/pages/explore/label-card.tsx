@@ -1,0 +1,121 @@
+// One label of a metric: a graph with a line for each of its most frequent values, and these values as its legend.
+import { Split } from 'lucide'
+import { useMemo, useState } from 'preact/hooks'
+import type { Metric } from '../../../../protocols/http/metric-types.ts'
+import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
+import { escapedRegex, type Matcher } from '../../alerts/matchers.ts'
+import { useInView } from '../../dashboard/in-view.ts'
+import { Button } from '../../design/button.tsx'
+import { columnsOf } from '../../graphs/columns.ts'
+import { colorOf } from '../../graphs/line-colors.ts'
+import { timesOfQuery, type SampledRange } from '../../graphs/sampled-range.ts'
+import { useUnit } from '../../graphs/use-unit.ts'
+import { useLater } from '../../navigation/later.ts'
+import { expressionOf, selectorOf } from '../../queries/metrics.ts'
+import { callApi, gapsIn } from '../../server/api.ts'
+import { useApi, useGaps, useLoad } from '../../server/load.ts'
+import { countText, type LabelSet } from '../../text.ts'
+import styles from './explore-metric.module.css'
+
+type Vector = Readonly<{ result: readonly Readonly<{ metric: LabelSet; value: readonly [number, string] }>[] }>
+
+const valuesMax = 8
+const graphHeightPx = 160
+
+type Props = Readonly<{
+  name: string
+  metric: Metric
+  filters: readonly Matcher[]
+  quantile: number | undefined
+  range: SampledRange
+  /** The time at which series are counted; null for now. */
+  endMs: number | null
+  isSplit: boolean
+  split: () => void
+  keep: (name: string, value: string) => void
+}>
+
+export function LabelCard({ name, metric, filters, quantile, range, endMs, isSplit, split, keep }: Props) {
+  const label = /^[a-zA-Z_]\w*$/.test(name) ? name : JSON.stringify(name)
+  const { answer } = useApi<Vector>('api/v1/query', {
+    query: `sort_desc(count by (${label}) (${selectorOf(metric, filters)}))`,
+    limit: '1000',
+    time: endMs === null ? [] : String(endMs / 1000),
+  })
+  const [hovered, setHovered] = useState<number | null>(null)
+  const all = answer?.data.result ?? []
+  const values = all.slice(0, valuesMax).map((one) => one.metric[name] ?? '')
+  const listed = { name, value: values.map(escapedRegex).join('|'), isRegex: true, isEqual: true }
+  const expr = expressionOf(metric, all.length > valuesMax ? [...filters, listed] : filters, name, quantile)
+  const hasGraph = all.length > 1
+  return (
+    <section class={styles.card}>
+      <header>
+        <h2 class="name">{name}</h2>
+        <span class="quiet small">{answer !== null && `${countText(all.length)} ${all.length === 1 ? 'value' : 'values'}`}</span>
+        {hasGraph && (
+          <Button class="push" isSmall icon={Split} aria-pressed={isSplit} aria-label={`Group by ${name}`} onClick={split}>
+            Group by
+          </Button>
+        )}
+      </header>
+      {hasGraph && <LabelGraph name={name} values={values} expr={expr} range={range} hovered={hovered} />}
+      <div class={styles.values}>
+        {values.map((value, i) => (
+          <Button
+            key={value}
+            kind="plain"
+            isSmall
+            class={styles.value}
+            title="Filter by this value"
+            onClick={() => keep(name, value)}
+            onMouseEnter={() => setHovered(i)}
+            onMouseLeave={() => setHovered(null)}
+          >
+            {hasGraph && <i style={{ background: colorOf(i) }} />}
+            <span>{valueName(value)}</span> <small>({countText(Number(all[i]!.value[1]))} series)</small>
+          </Button>
+        ))}
+      </div>
+      {all.length > valuesMax && <p class="quiet small">{countText(all.length - valuesMax)} more: group by this label to see them.</p>}
+    </section>
+  )
+}
+
+const valueName = (value: string): string => value.slice(0, 200) || '(none)'
+
+type GraphProps = Readonly<{ name: string; values: readonly string[]; expr: string; range: SampledRange; hovered: number | null }>
+
+/** Its data is requested when it comes into view. */
+function LabelGraph({ name, values, expr, range, hovered }: GraphProps) {
+  const { place, isInView } = useInView()
+  const { startMs, endMs, stepMs, zoom } = range
+  const parameters = { query: expr, ...timesOfQuery(range) }
+  const load = (signal: AbortSignal) => callApi<SeriesData>('api/v1/query_range', parameters, signal)
+  const { answer } = useLoad(JSON.stringify(parameters), load, { isPaused: !isInView })
+  useGaps(useMemo(() => gapsIn(answer?.warnings ?? []), [answer]))
+  const Plot = useLater(isInView, async () => (await import('../../graphs/plot.tsx')).Plot)
+  const unit = useUnit(answer === null ? [] : [expr])
+  const data = useMemo(() => {
+    const byValue = new Map(answer?.data.result.map((one) => [one.metric[name] ?? '', one.values]))
+    return columnsOf(
+      values.map((value) => byValue.get(value) ?? []),
+      startMs,
+      endMs,
+      stepMs,
+    )
+  }, [answer, JSON.stringify(values)])
+  return (
+    <figure ref={place} style={{ minHeight: graphHeightPx }}>
+      {Plot !== null && answer !== null && (
+        <Plot
+          {...{ data, startMs, endMs, zoom, unit }}
+          heightPx={graphHeightPx}
+          names={values.map(valueName)}
+          named={hovered}
+          label={`Graph by ${name}`}
+        />
+      )}
+    </figure>
+  )
+}
