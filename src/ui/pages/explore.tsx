@@ -28,7 +28,7 @@ const prefixesMax = 12
 const choicesMax = 1000
 const typeNames = { counter: 'Counter', gauge: 'Gauge', histogram: 'Histogram', summary: 'Summary', unknown: 'Untyped' }
 /** What the expression of a small graph computes from all series. */
-const readings = { counter: 'total', gauge: 'avg', histogram: 'p90', summary: 'mean', unknown: 'avg' }
+const readings = { counter: 'total rate', gauge: 'avg', histogram: 'p90', summary: 'mean', unknown: 'avg' }
 
 export default function ExplorePage() {
   const { parameters } = useAddress()

@@ -93,7 +93,7 @@ function Queries() {
 }
 
 /** The link leads to the whole query. */
-const [queryLengthMax, ownLengthMax] = [200, 70]
+const [queryLengthMax, ownLengthMax] = [200, 50]
 
 /** Queries that the pages generate are labelled and kept short, so that those of users stand out. */
 function QueryText({ query }: Readonly<{ query: string }>) {
