@@ -162,11 +162,12 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
   })
 
   it('explores only the chosen value of a label', async () => {
-    await page.goto(`${server.url}/explore?job=a`)
-    await page.getByLabel('Label', { exact: true }).selectOption('instance')
-    const graph = page.waitForRequest(/query_range.*instance/)
-    const [value] = await page.getByLabel('Value of instance').selectOption({ index: 1 })
-    expect(parameter((await graph).url(), 'query')).toBe(`avg (level{job="a", instance="${value}"})`)
+    await page.goto(`${server.url}/explore`)
+    await page.getByLabel('Label', { exact: true }).selectOption('alertstate')
+    const graph = page.waitForRequest(/query_range.*ALERTS%7Balertstate/)
+    await page.getByLabel('Value of alertstate').selectOption('firing')
+    expect(parameter((await graph).url(), 'query')).toBe('avg (ALERTS{alertstate="firing"})')
+    await eventually(() => page.getByRole('list', { name: 'Metrics' }).getByRole('link').allInnerTexts()).toEqual(['ALERTS'])
   })
 
   it('switches off a filter that is on by default', async () => {

@@ -387,7 +387,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await other.goto(`${server.url}/cluster`)
     await other.getByText('700 behind').waitFor()
     expect(await other.getByRole('alert').innerText()).toMatch(
-      /^No response from c\. 1 shard has no live replica.* 1 of 3 shards has fewer/,
+      /^No response from c\. 1 shard has no live replica.* 1 more has fewer/,
     )
     await other.getByRole('button', { name: 'Under-replicated' }).click()
     await other.getByText('Shard 0').waitFor({ state: 'detached' })
