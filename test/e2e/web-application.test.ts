@@ -386,9 +386,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await respond('promhive/copies', [{ node: 1, shard: 1, behind: 700 }])
     await other.goto(`${server.url}/cluster`)
     await other.getByText('700 behind').waitFor()
-    expect(await other.getByRole('alert').innerText()).toMatch(
-      /^No response from c\. 1 shard has no live replica.* 1 more has fewer/,
-    )
+    expect(await other.getByRole('alert').innerText()).toMatch(/^No response from c\. 1 shard has no live replica.* 1 more has fewer/)
     await other.getByRole('button', { name: 'Under-replicated' }).click()
     await other.getByText('Shard 0').waitFor({ state: 'detached' })
     expect(await other.getByRole('list', { name: 'Shards' }).innerText()).toMatch(/^Shard 1\s+1 of 2 live\s+b\s+700 behind\s+c\s+down$/)

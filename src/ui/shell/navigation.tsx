@@ -80,7 +80,7 @@ export function Navigation({ links, here, openPalette, openPreferences, account 
       </nav>
       <div class={styles.tools}>
         {account}
-        <Button kind="plain" icon={Settings2} label={`Preferences; times are in ${zoneText()}`} onClick={openPreferences}>
+        <Button kind="plain" icon={Settings2} label={`Preferences, ${zoneText()} time`} onClick={openPreferences}>
           <span>Preferences</span> <small>{zoneText()}</small>
         </Button>
         <Button
