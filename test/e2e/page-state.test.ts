@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { startBrowser } from '../support/browser.ts'
+import { eventually, startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { incidentRecord, writeRecord } from '../support/paging/incident-records.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
@@ -159,6 +159,15 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     expect(parameter((await graph).url(), 'query')).toBe('avg (level{job="a"})')
     await page.getByRole('list', { name: 'Metrics' }).getByRole('link').click()
     await page.getByText('avg (level{job="a"})').waitFor()
+  })
+
+  it('explores only the chosen value of a label', async () => {
+    await page.goto(`${server.url}/explore`)
+    await page.getByLabel('Label', { exact: true }).selectOption('alertstate')
+    const graph = page.waitForRequest(/query_range.*ALERTS%7Balertstate/)
+    await page.getByLabel('Value of alertstate').selectOption('firing')
+    expect(parameter((await graph).url(), 'query')).toBe('avg (ALERTS{alertstate="firing"})')
+    await eventually(() => page.getByRole('list', { name: 'Metrics' }).getByRole('link').allInnerTexts()).toEqual(['ALERTS'])
   })
 
   it('switches off a filter that is on by default', async () => {
