@@ -3,6 +3,7 @@ import { ChartLine, Ellipsis, FlaskConical, MessageSquareText, Pencil, Sigma } f
 import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'
 import type { AlertingRuleData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
+import { levelOf } from '../../alerts/severity.ts'
 import { Button, LinkButton } from '../../design/button.tsx'
 import { Labels, Long } from '../../design/labels.tsx'
 import { List } from '../../design/list.tsx'
@@ -209,7 +210,7 @@ function RuleState({ of: rule }: { of: Rule }) {
       )}
       {alerts.length > 0 && (
         <a href={`alerts?${new URLSearchParams({ search: rule.name }).toString()}`}>
-          <State of={firing > 0 ? 'bad' : 'waiting'} isBadge>
+          <State of={firing > 0 ? levelOf(rule.labels) : 'waiting'} isBadge>
             {firing > 0 ? `${countText(firing)} firing` : `${countText(alerts.length)} pending`}
           </State>
         </a>
