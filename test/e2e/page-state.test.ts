@@ -135,12 +135,26 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
 
   it('sorts a legend with zeros, and keeps the selected series when others go', async () => {
     await page.goto(`${server.url}/query?g0.expr=level`)
+    await button('Mean').click()
+    expect.soft(await button(/job=/).first().innerText()).toContain('job="a"')
     await button('Last').click()
     expect.soft(await button(/job=/).first().innerText()).toContain('job="b"')
     await button(/job="b"/).click()
     await page.evaluate(`history.pushState(null, '', 'query?g0.expr=level==0'); dispatchEvent(new Event('popstate'))`)
     await button(/job="a"/).waitFor({ state: 'detached' })
     expect(await button(/job=/).getAttribute('aria-pressed')).toBe('true')
+  })
+
+  it('sorts a table by its labels, unless the expression has an order', async () => {
+    const expectJobs = (...jobs: string[]) => eventually(() => page.getByRole('cell', { name: /^[ab]$/ }).allInnerTexts()).toEqual(jobs)
+    await page.goto(`${server.url}/query?g0.tab=table&g0.expr=sort_desc(level)`)
+    await expectJobs('b', 'a')
+    await button('job').click()
+    await expectJobs('a', 'b')
+    await button('job').click()
+    await expectJobs('b', 'a')
+    await page.goto(`${server.url}/query?g0.tab=table&g0.expr=level{job="b"} or level`)
+    await expectJobs('a', 'b')
   })
 
   it('says why the result of unless is empty', async () => {

@@ -79,6 +79,40 @@ describe.skipIf(missing !== '')(`time picker${missing === '' ? '' : ` (${missing
     expect(requested('v1/query', 'time')).toBe('03-29T21:59:59')
   })
 
+  it('chooses the evaluation time of a table, and keeps the length of the range', async () => {
+    await open('&g0.tab=table&g0.range_input=6h')
+    await button('Evaluation time: now').click()
+    await button('1 hour ago').click()
+    await eventually(() => requested('v1/query', 'time')).toBe('03-30T09:00:00')
+    await button('Evaluation time: 2026-03-30 09:00:00').click()
+    await page.getByLabel('Time', { exact: true }).fill('soon')
+    await button('Apply').click()
+    await page.getByRole('alert').getByText('Type a time such as').waitFor()
+    await page.getByLabel('Time', { exact: true }).fill('8:30')
+    for (const day of ['3 March 2026', '5 March 2026']) await button(day).click()
+    await button('Apply').click()
+    await eventually(() => requested('v1/query', 'time')).toBe('03-05T08:30:00')
+    await button(/^Evaluation time/).click()
+    await button('Now').click()
+    await page.getByRole('tab', { name: 'Graph' }).click()
+    await expectShown('Last 6 hours')
+  })
+
+  it('is a sheet on a phone, and a tap outside only closes it', async () => {
+    await page.setViewportSize({ width: 390, height: 844 })
+    await open()
+    await picker().click()
+    await eventually(() =>
+      button('Apply')
+        .boundingBox()
+        .then(({ y, height }) => y > 700 && y + height < 844),
+    ).toBe(true)
+    const { x, y } = await page.getByRole('link', { name: 'Promhive' }).first().boundingBox()
+    await page.mouse.click(x + 5, y + 5)
+    await button('Apply').waitFor({ state: 'detached' })
+    expect(parameter('g0.expr')).toBe('vector(1)')
+  })
+
   it('selects days with two clicks in the calendar, in either order', async () => {
     await page.setViewportSize({ width: 320, height: 700 })
     await open('&timezone=Asia/Tokyo')
@@ -186,6 +220,7 @@ describe.skipIf(missing !== '')(`time picker${missing === '' ? '' : ` (${missing
     await choose('Yesterday')
     await go('Query')
     await page.waitForURL(/g0\.from=now-1d/)
+    await page.getByRole('tab', { name: 'Graph' }).click()
     await expectShown('Yesterday')
     await page.goto(`${server.url}/draft?expr=vector(1)>0&last=30m&end=${Date.parse('2026-03-30T08:00Z') / 1000}`)
     await expectShown('07:30 – 08:00')

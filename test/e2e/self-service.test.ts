@@ -113,6 +113,7 @@ describe.skipIf(missing !== '')(`a team that serves itself ${missing}`, { timeou
       await page.getByLabel('Threshold').fill(threshold)
       await click('button', 'Backtest')
       await shows('our-pager')
+      await click('button', 'Save rule')
       await click('button', 'Save')
       await shows('Saved: the rule runs')
     }

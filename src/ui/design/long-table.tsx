@@ -50,9 +50,9 @@ export function LongTable<T>({ rows, columns: all, label }: TableProps<T>) {
       aria-rowcount={rows.length}
     >
       <div class={classes(styles.row, styles.head)} role="row" style={template}>
-        {columns.map(({ name, isNumber, order = '', sort }) => (
+        {columns.map(({ name, isNumber, order = '', sort }, i) => (
           <span
-            key={name}
+            key={i}
             role="columnheader"
             class={isNumber === true ? 'number' : ''}
             {...(order !== '' && { 'aria-sort': order === 'up' ? 'ascending' : 'descending' })}
@@ -79,8 +79,8 @@ export function LongTable<T>({ rows, columns: all, label }: TableProps<T>) {
         <div style={isFew ? {} : { height: `${rows.length * rowPx}px`, paddingTop: `${from * rowPx}px`, boxSizing: 'border-box' }}>
           {rows.slice(from, to).map((row, i) => (
             <div key={from + i} class={styles.row} role="row" aria-rowindex={from + i + 1} style={template}>
-              {columns.map(({ name, show, isNumber }) => (
-                <span key={name} role="cell" class={isNumber === true ? 'number' : ''}>
+              {columns.map(({ show, isNumber }, column) => (
+                <span key={column} role="cell" class={isNumber === true ? 'number' : ''}>
                   {show(row)}
                 </span>
               ))}

@@ -4,6 +4,7 @@ import type { WireSeries } from '../../../protocols/http/prometheus-responses.ts
 import { Summary } from '../design/disclosure.tsx'
 import { seriesText } from '../text.ts'
 import styles from './graph-buckets.module.css'
+import { SeriesName } from './series-name.tsx'
 
 const shownMax = 10
 
@@ -14,15 +15,15 @@ export function Buckets({ series }: { series: readonly WireSeries[] }) {
         <details key={seriesText(metric)} class={styles.histogram} open={series.length === 1}>
           <Summary>
             <span class="name">
-              Buckets of <code>{seriesText(metric)}</code>
+              Buckets of <SeriesName labels={metric} without={new Set()} first={[]} />
             </span>
           </Summary>
           <div class={styles.buckets}>
             {bucketsOf(histogram![1]).map(({ range, count, share }) => (
               <div key={range}>
                 <code>{range}</code>
-                <i style={{ width: `${share * 100}%` }} />
                 <span class="number">{count}</span>
+                <i style={{ width: `${share * 100}%` }} />
               </div>
             ))}
           </div>

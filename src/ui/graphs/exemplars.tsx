@@ -2,8 +2,11 @@
 import type { Answered } from '../pages/query/query-answers.ts'
 import { useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { seriesText, shortNumber, timeText, type LabelSet } from '../text.ts'
+import { commonLabels, seriesText, timeText, type LabelSet } from '../text.ts'
+import { CommonLabels } from '../design/labels.tsx'
 import { LongTable } from '../design/long-table.tsx'
+import { SeriesName } from './series-name.tsx'
+import { columnFormat } from './values.ts'
 
 type Found = readonly Readonly<{
   seriesLabels: LabelSet
@@ -18,8 +21,14 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
   })
   const keeps = useFlags()?.['enable-feature']?.split(',').includes('exemplar-storage') ?? false
   const rows = (answer?.data ?? [])
-    .flatMap(({ seriesLabels, exemplars }) => exemplars.map((one) => ({ ...one, series: seriesText(seriesLabels) })))
+    .flatMap(({ seriesLabels, exemplars }) => exemplars.map((one) => ({ ...one, seriesLabels })))
     .sort((a, b) => Number(b.value) - Number(a.value))
+  const { __name__: _, ...common } = commonLabels(rows.map(({ seriesLabels }) => seriesLabels))
+  const hidden = new Set(Object.keys(common))
+  const format = columnFormat(
+    rows.map(({ value }) => Number(value)),
+    '',
+  )
   return (
     <>
       <h2>Exemplars</h2>
@@ -28,15 +37,25 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
           These series have no exemplars. {!keeps && 'Start the server with --enable-feature=exemplar-storage to store them.'}
         </p>
       )}
+      <CommonLabels labels={common} />
       {rows.length > 0 && (
         <LongTable
           label="Exemplars, the largest first"
           rows={rows}
           columns={[
-            { name: 'Time', width: '10rem', show: ({ timestamp }) => timeText(timestamp * 1000) },
-            { name: 'Value', width: '5rem', isNumber: true, show: ({ value }) => shortNumber(Number(value)) },
-            { name: 'Labels', width: 'minmax(8rem, 1fr)', show: ({ labels }) => <code>{seriesText(labels).replace(/^\{|\}$/g, '')}</code> },
-            { name: 'Series', width: 'minmax(8rem, 1fr)', show: ({ series }) => <code title={series}>{series}</code> },
+            { name: 'Time', width: 'min(10rem, 28%)', show: ({ timestamp }) => timeText(timestamp * 1000) },
+            { name: 'Labels', width: 'minmax(0, 1fr)', show: ({ labels }) => <code>{seriesText(labels).replace(/^\{|\}$/g, '')}</code> },
+            {
+              name: 'Series',
+              width: 'minmax(0, 1fr)',
+              isExtra: true,
+              show: ({ seriesLabels }) => (
+                <span title={seriesText(seriesLabels)}>
+                  <SeriesName labels={seriesLabels} without={hidden} first={[]} />
+                </span>
+              ),
+            },
+            { name: 'Value', width: '4rem', isNumber: true, order: 'down', show: ({ value }) => format(Number(value)) },
           ]}
         />
       )}

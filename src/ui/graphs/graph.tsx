@@ -1,11 +1,12 @@
 // A graph of lines over time, with a table as its legend. The table also replaces the graph for screen readers.
 import { useMemo, useState } from 'preact/hooks'
 import { commonLabels, durationText, seriesText, tellingLabels, timeText, type LabelSet } from '../text.ts'
-import { valueText } from './values.ts'
+import { columnFormat, valueText } from './values.ts'
 import { timesOf, type Columns } from './columns.ts'
 import { CommonLabels } from '../design/labels.tsx'
 import { fewRows, LongTable } from '../design/long-table.tsx'
-import { colorOf, Plot, type LineStyle } from './plot.tsx'
+import { colorOf, colors, type LineStyle } from './line-colors.ts'
+import { Plot } from './plot.tsx'
 import { SeriesName } from './series-name.tsx'
 import styles from './graph-legend.module.css'
 
@@ -45,7 +46,7 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
     const index = selected === null ? -1 : lines.findIndex((line) => keyOf(line) === selected)
     return index < 0 ? null : index
   }, [lines, selected])
-  const [order, setOrder] = useState<'' | (typeof figures)[number][0]>('')
+  const [order, setOrder] = useState<'' | (typeof figures)[number][0]>('mean')
   /** The line whose name is under the pointer. */
   const [hovered, setHovered] = useState<number | null>(null)
   /** The time under the pointer. */
@@ -61,8 +62,25 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
     () => lines.map(({ metric, column, letter, agoMs }, index) => ({ metric, letter, agoMs, index, ...figuresOf(column) })), // prettier-ignore
     [lines, data],
   )
-  const lineStyles = useMemo(() => lineStylesOf(lines), [lines])
-  const rows = useMemo(() => (order === '' ? named : named.toSorted((a, b) => sortable(b[order]) - sortable(a[order]))), [named, order])
+  const lineStyles = useMemo(() => {
+    // If colours must repeat, the largest lines get different ones, since those are the lines that stand out
+    const ranked = lines.length > colors.length ? largestFirst(named, 'mean') : named
+    return lineStylesOf(
+      lines,
+      ranked.map(({ index }) => index),
+    )
+  }, [named])
+  const rows = useMemo(() => (order === '' ? named : largestFirst(named, order)), [named, order])
+  const formats = useMemo(
+    () =>
+      figures.map(([figure]) =>
+        columnFormat(
+          named.map((row) => row[figure]),
+          unit,
+        ),
+      ),
+    [named, unit],
+  )
   const names = useMemo(
     () =>
       lines.map(({ metric, letter, agoMs }) =>
@@ -73,9 +91,14 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
   const time = at === null ? undefined : data[0][at]
   const pointedAt = time === undefined ? '' : timeText(time * 1000)
   const valueWidth = unit === 'time' ? 'minmax(0, 8.5rem)' : '5rem'
-  const valueAt = (index: number): string => {
-    const value = data[index + 1]?.[at ?? 0]
-    return typeof value === 'number' ? valueText(value, unit) : '–'
+  const pointedValues = at === null ? [] : data.slice(1).map((column) => column[at])
+  const pointedFormat = columnFormat(
+    pointedValues.filter((value) => typeof value === 'number'),
+    unit,
+  )
+  const valueAt = (index: number, format = (value: number) => valueText(value, unit)): string => {
+    const value = pointedValues[index]
+    return typeof value === 'number' ? format(value) : '–'
   }
   return (
     <>
@@ -114,7 +137,7 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
                 onMouseEnter={() => setHovered(index)}
                 onMouseLeave={() => setHovered(null)}
               >
-                <i style={{ color: colorOf(lineStyles[index]?.color ?? index) }} data-dashed={agoMs > 0 || undefined} />
+                <i style={{ color: lineStyles[index]!.color }} data-dashed={agoMs > 0 || undefined} />
                 <span>
                   {letter !== '' && <b>{letter} </b>}
                   <SeriesName labels={briefly(metric)} without={hidden} first={first} />
@@ -123,7 +146,7 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
               </button>
             ),
           },
-          ...figures.map(([figure, name]) => {
+          ...figures.map(([figure, name], i) => {
             // The values at the pointer take the place of the last ones
             const isPointed = figure === 'last' && pointedAt !== ''
             return {
@@ -134,7 +157,7 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
               order: order === figure ? ('down' as const) : ('' as const),
               sort: () => setOrder(order === figure ? '' : figure),
               show: (row: (typeof rows)[number]) =>
-                isPointed ? <b>{valueAt(row.index)}</b> : Number.isNaN(row[figure]) ? 'NaN' : valueText(row[figure], unit),
+                isPointed ? <b>{valueAt(row.index, pointedFormat)}</b> : Number.isNaN(row[figure]) ? 'NaN' : formats[i]!(row[figure]),
             }
           }),
         ]}
@@ -147,12 +170,15 @@ const keyOf = ({ letter, agoMs, metric }: Line): string => `${letter} ${agoMs} $
 
 const sortable = (value: number): number => (Number.isNaN(value) ? -Infinity : value)
 
-/** Lines for comparison have the colour of the line with the same labels. */
-function lineStylesOf(lines: readonly Line[]): LineStyle[] {
-  if (lines.every(({ agoMs }) => agoMs === 0)) return lines.map((_, color) => ({ color, isDashed: false }))
-  const nameOf = ({ letter, metric }: Line): string => letter + seriesText(metric)
-  const colors = new Map(lines.flatMap((line, i) => (line.agoMs === 0 ? [[nameOf(line), i] as const] : [])))
-  return lines.map((line, i) => ({ color: colors.get(nameOf(line)) ?? i, isDashed: line.agoMs > 0 }))
+const largestFirst = <F extends string, T extends Readonly<Record<F, number>>>(rows: readonly T[], figure: F): T[] =>
+  rows.toSorted((a, b) => sortable(b[figure]) - sortable(a[figure]))
+
+/** Lines for comparison have the colour of the line with the same labels. @param order the indexes of the lines, as they get colours. */
+function lineStylesOf(lines: readonly Line[], order: readonly number[]): LineStyle[] {
+  const isCompared = lines.some(({ agoMs }) => agoMs > 0)
+  const keys = lines.map(({ letter, metric }, i) => (isCompared ? letter + seriesText(metric) : i))
+  const ranks = new Map([...new Set(order.map((i) => keys[i]))].map((key, rank) => [key, rank]))
+  return lines.map(({ agoMs }, i) => ({ color: colorOf(ranks.get(keys[i])!), isDashed: agoMs > 0 }))
 }
 
 /** Removes values that cannot be drawn. Most columns have only numbers, and are used without a copy. */

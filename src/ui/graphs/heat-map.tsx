@@ -37,6 +37,7 @@ export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: nu
       {
         width: box.clientWidth,
         height: tallPx(),
+        padding: [10, 16, 0, 0],
         legend: { show: false },
         cursor: { drag: { x: true, y: false }, points: { show: false } },
         ...inChosenZone(),
@@ -75,10 +76,15 @@ export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: nu
     <>
       <div ref={place} class={styles.canvas} role="img" aria-label="Heat map of histograms; the line below has the numbers of one time" />
       {shown !== undefined && (
-        <p class="hint small" role="status">
-          {timeText(shown.ms)}: half of the observations are below {shortNumber(quantileOf(shown, 0.5))}, 90 % below{' '}
-          {shortNumber(quantileOf(shown, 0.9))}, 99 % below {shortNumber(quantileOf(shown, 0.99))}
-        </p>
+        <div class={styles.caption}>
+          <span role="status">
+            {timeText(shown.ms)}: half of the observations are below {shortNumber(quantileOf(shown, 0.5))}, 90 % below{' '}
+            {shortNumber(quantileOf(shown, 0.9))}, 99 % below {shortNumber(quantileOf(shown, 0.99))}
+          </span>
+          <span class={styles.scale}>
+            Fewer <i /> More observations
+          </span>
+        </div>
       )}
     </>
   )

@@ -12,3 +12,8 @@ export const colors = [
   '#a9704f',
 ] as const
 export const colorOf = (index: number): string => colors[index % colors.length]!
+
+export const [grey, red] = [colors[7], colors[8]]
+
+/** A strong line is thicker, and comes first in the tooltip. */
+export type LineStyle = Readonly<{ color: string; isDashed?: boolean; isStrong?: boolean }>

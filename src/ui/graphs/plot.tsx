@@ -6,19 +6,14 @@ import { axisFont, fitted, inChosenZone, plainAxis, tallPx, timeAxis, zoomBy } f
 import { decimalSteps } from './decimal-steps.ts'
 import { stepsWithUnit, ticksWithUnit, valueText } from './values.ts'
 import type { Columns } from './columns.ts'
-import { colorOf } from './line-colors.ts'
+import { colorOf, type LineStyle } from './line-colors.ts'
 import { emphasize, lineWidth } from './line-width.ts'
 import { colorNamed, onThemeChange } from '../browser/theme.ts'
 import styles from './graph-plot.module.css'
 import type { Pointer } from './tooltip.tsx'
 import { useLater } from '../navigation/later.ts'
 
-export { colorOf }
-
 export type Shade = Readonly<{ fromMs: number; toMs: number; kind: 'bad' | 'waiting' }>
-
-/** @param color for a line of another time, the color of the line with the same labels. */
-export type LineStyle = Readonly<{ color: number; isDashed: boolean }>
 
 export type PlotProps = Readonly<{
   /** A column of times in seconds, then one of values for each line. */
@@ -85,6 +80,7 @@ export function Plot({
   useEffect(() => {
     const box = place.current
     if (box === null) return
+    const hasStrongLines = lineStyles?.some(({ isStrong }) => isStrong) === true
     const plot = new uPlot(
       {
         width: box.clientWidth,
@@ -105,7 +101,7 @@ export function Plot({
           y: { range: (_plot, min, max) => rangeOf(min, max, threshold, isStacked, lowest) },
         },
         axes: axesOf(() => latest.current.unit),
-        series: seriesOf(data, lineStyles, isStacked, only),
+        series: seriesOf(data, lineStyles, isStacked, only, shades !== undefined),
         hooks: {
           drawAxes: [
             (self) => drawShades(self, shades ?? [], { bad: colorNamed('bad'), waiting: colorNamed('waiting') }),
@@ -128,7 +124,7 @@ export function Plot({
               latest.current.pointed(self.cursor.idx ?? null)
             },
           ],
-          setSeries: [(self, line, options) => 'focus' in options && emphasize(self.series, line)],
+          setSeries: [(self, line, options) => 'focus' in options && !hasStrongLines && emphasize(self.series, line)],
           setSelect: zoomBy((fromMs, toMs) => latest.current.zoom?.(fromMs, toMs)),
         },
       },
@@ -188,22 +184,30 @@ function axesOf(unit: () => string): uPlot.Axis[] {
   ]
 }
 
-function seriesOf(data: Columns, lineStyles: PlotProps['lineStyles'], isStacked: boolean, only: number | null): uPlot.Series[] {
+function seriesOf(
+  data: Columns,
+  lineStyles: PlotProps['lineStyles'],
+  isStacked: boolean,
+  only: number | null,
+  hasShades: boolean,
+): uPlot.Series[] {
   const surface = colorNamed('raised')
-  const isAlone = only !== null || data.length === 2
-  return [
-    {},
-    ...data.slice(1).map((_, i) => ({
-      stroke: colorOf(lineStyles?.[i]?.color ?? i),
-      width: lineWidth,
-      ...(lineStyles?.[i]?.isDashed === true && { dash: [5, 4] }),
-      ...(isAlone && { fill: `${colorOf(lineStyles?.[i]?.color ?? i)}14` }),
-      ...(isStacked && { fill: `color-mix(in srgb, ${colorOf(i)} 40%, ${surface})` }),
+  // A fill would change the colours of the shades
+  const isFilled = !hasShades && (only !== null || data.length === 2)
+  const lines = data.slice(1).map((_, i): uPlot.Series => {
+    const { color, isDashed = false, isStrong = false } = lineStyles?.[i] ?? { color: colorOf(i) }
+    return {
+      stroke: color,
+      width: isStrong ? 2 * lineWidth : lineWidth,
+      ...(isDashed && { dash: [5, 4] }),
+      ...(isFilled && { fill: `${color}14` }),
+      ...(isStacked && { fill: `color-mix(in srgb, ${color} 40%, ${surface})` }),
       spanGaps: false,
       show: only === null || only === i,
-      points: { show: (self: uPlot, series: number) => isLonely(self.data[series]!) },
-    })),
-  ]
+      points: { show: (self, series) => isLonely(self.data[series]!) },
+    }
+  })
+  return [{}, ...lines]
 }
 
 const pointAt = (plot: uPlot, index: number): void =>
@@ -242,8 +246,10 @@ function roomyRange(min: number | null, max: number | null, threshold: number | 
   const all = [min, max, threshold].filter((value) => value !== null && Number.isFinite(value)) as number[]
   if (all.length === 0) return [0, 1]
   const [low, high] = [Math.min(smallest(all), smallest(fromZero ? [0] : [])), largest(all)]
-  if (low === high) return low === 0 ? [0, 1] : low > 0 ? [0, high * 1.2] : [low * 1.2, 0]
+  if (low === high) return low === 0 ? [threshold === null ? 0 : -0.1, 1] : low > 0 ? [0, high * 1.2] : [low * 1.2, 0]
   const room = (high - low) * 0.08
+  // The threshold's tag, and a line at the threshold, must stay clear of the time axis
+  if (threshold !== null && threshold - low < room) return [low - 1.5 * room, high + room]
   // The axis has no negative part if no value is negative
   return [low >= 0 && low - room < 0 ? 0 : low - room, high + room]
 }

@@ -1,19 +1,26 @@
 // The name of a series as a selector, in which the values of the labels stand out.
 import { seriesText, type LabelSet } from '../text.ts'
+import styles from './graph-legend.module.css'
 
 type Props = Readonly<{ labels: LabelSet; without: ReadonlySet<string>; first: readonly string[] }>
 
 /** Has the same text as `seriesText`. */
 export function SeriesName({ labels, without, first }: Props) {
   const name = labels['__name__'] ?? ''
-  // The quoted values have the odd indexes
-  const parts = seriesText(labels, without, first)
-    .slice(name.length)
-    .split(/("(?:\\.|[^"\\])*")/)
+  const selector = seriesText(labels, without, first).slice(name.length)
+  const pairs = [...selector.matchAll(/( ?)(.*?=)("(?:\\.|[^"\\])*")(.)/gs)]
   return (
     <code>
       {name}
-      {parts.map((part, i) => (i % 2 === 1 ? part : <span class="quiet">{part}</span>))}
+      {pairs.length === 0 && selector}
+      {pairs.map(([, space, start, value, end]) => [
+        space,
+        <span class={styles.pair}>
+          <span class="quiet">{start}</span>
+          {value}
+          <span class="quiet">{end}</span>
+        </span>,
+      ])}
     </code>
   )
 }

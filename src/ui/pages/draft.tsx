@@ -91,7 +91,7 @@ export default function DraftPage() {
         key={form.current.generation}
         rule={rule}
         tenant={tenant}
-        save={savesRules(flags, tenant) && DraftSave !== null && <DraftSave rule={rule} tenant={tenant} parameters={parameters} />}
+        save={(isTested) => savesRules(flags, tenant) && DraftSave !== null && <DraftSave {...{ rule, tenant, parameters, isTested }} />}
         isSubmitted={parameters.has('for')}
         range={range}
         submit={(next) => show(draftParameters(next), chosenTime.current ?? own)}
@@ -107,7 +107,8 @@ type DraftProps = Readonly<{
   rule: DraftRule
   /** The only tenant whose series are read; '' for all that the caller may read. */
   tenant: string
-  save: ComponentChildren
+  /** @param isTested whether the page shows the results of the rule that is in the form. */
+  save: (isTested: boolean) => ComponentChildren
   /** False after a link from a query, which may still lack a threshold. */
   isSubmitted: boolean
   /** Whether the form has changes that are not in `rule` yet. */
@@ -150,7 +151,7 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
   const status = !isCondition
     ? 'Enter a threshold, and press Backtest.'
     : isEdited
-      ? 'The rule has changed. Press Backtest to update the results and to export it.'
+      ? 'The rule has changed. Press Backtest to update the results, and to save or export it.'
       : found !== undefined
         ? `${countText(found.evaluations)} evaluations, one every ${durationText(found.intervalMs)}, as if the rule had been added at ${clockText(range.startMs)}.`
         : backtest.state === 'loading'
@@ -158,7 +159,9 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
           : ''
   return (
     <>
-      <DraftForm rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} setEdited={setEdited} />
+      <DraftForm rule={rule} comparison={comparison} isCondition={isSubmitted} submit={submit} setEdited={setEdited}>
+        {save(found !== undefined && !isEdited)}
+      </DraftForm>
       <Problem text={parts.problem} waits={!isEmpty && !isParsed} />
       {labelWarning !== '' && <Notice>Warning: {labelWarning}.</Notice>}
       {isEmpty && (
@@ -175,6 +178,7 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
           {DraftGraph !== null && (
             <DraftGraph
               threshold={comparison?.threshold ?? null}
+              ruleLabels={rule.labels}
               restriction={restrictionTo(tenant)}
               {...{ query, range, found, unit, zoom }}
             />
@@ -200,7 +204,6 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
             <views.Firings firings={firings} endMs={result.endMs} unit={unit} />
             <views.Notifications notifications={result.notifications} />
           </div>
-          {!isEdited && save}
           <SwitchedOff feature="Saving rules" />
           {!isEdited && <views.DraftFiles rule={rule} firing={firings.at(-1)} />}
         </>

@@ -27,12 +27,11 @@ export type EditorDependencies = Readonly<{
 }>
 export type Editor = Readonly<{ setText: (text: string) => void; focus: (anchor: number, head: number) => void; destroy: () => void }>
 
+/** The same kinds of tokens as in parts/source-tokens.ts. */
 const colors = HighlightStyle.define([
-  { tag: tags.function(tags.variableName), color: 'var(--main)' },
-  { tag: [tags.keyword, tags.modifier, tags.operator], color: 'var(--waiting)' },
-  { tag: tags.labelName, color: 'var(--quiet)' },
-  { tag: tags.string, color: 'var(--good)' },
-  { tag: tags.number, color: 'light-dark(#7b35b8, #d2a8ff)' },
+  { tag: [tags.function(tags.variableName), tags.keyword, tags.logicOperator], color: 'var(--code-keyword)' },
+  { tag: tags.string, color: 'var(--code-string)' },
+  { tag: tags.number, color: 'var(--code-number)' },
   { tag: tags.comment, color: 'var(--quiet)' },
   { tag: tags.invalid, textDecoration: 'underline wavy var(--bad)' },
 ])

@@ -1,7 +1,7 @@
 // PromQL for the editor. The published grammar is older than the server's. So the parser gets a text of the same length, in which newer
 // syntax is replaced by older syntax.
 import type { CompletionResult, CompletionSource } from '@codemirror/autocomplete'
-import { Language, LRLanguage } from '@codemirror/language'
+import { forceParsing, Language, LRLanguage } from '@codemirror/language'
 import { linter, type LintSource } from '@codemirror/lint'
 import type { Extension } from '@codemirror/state'
 import { Parser, type Input, type PartialParse, type TreeFragment } from '@lezer/common'
@@ -93,11 +93,15 @@ export function newerCompletion(found: CompletionResult): CompletionResult {
 export function mistakesOf(promql: PromQLExtension): LintSource {
   // The package has the types of CodeMirror's CommonJS build, which are the same under other names
   const found = promql.getLinter().promQL() as unknown as LintSource
-  return async (view) =>
-    (withoutVariables(view.state.doc.toString()).isGuess ? [] : await found(view)).map((one) => ({
+  return async (view) => {
+    if (withoutVariables(view.state.doc.toString()).isGuess) return []
+    // A busy browser may have parsed only the beginning, in which the checks would find errors
+    if (!forceParsing(view, view.state.doc.length, 1_000)) return []
+    return (await found(view)).map((one) => ({
       ...one,
       message: one.message.replace(/"(?:Cosh|Sinh)"/, (name) => name.toLowerCase()),
     }))
+  }
 }
 
 /** Colours, completion and error marks. The last two can be switched off. */

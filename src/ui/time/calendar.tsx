@@ -9,9 +9,16 @@ const dayAt = (ms: number): string => new Date(ms).toISOString().slice(0, 10)
 const nameOf = (day: string, options: Intl.DateTimeFormatOptions): string =>
   new Date(day).toLocaleDateString('en-GB', { ...options, timeZone: 'UTC' })
 
-type Props = Readonly<{ first: string; last: string; today: string; choose: (first: string, last: string) => void }>
+type Props = Readonly<{
+  first: string
+  last: string
+  today: string
+  /** Whether each click selects a day of its own. */
+  isOneDay?: boolean
+  choose: (first: string, last: string) => void
+}>
 
-export function Calendar({ first, last, today, choose }: Props) {
+export function Calendar({ first, last, today, isOneDay = false, choose }: Props) {
   /** The day that the Tab key reaches. Its month is shown. */
   const [cursor, setCursor] = useState(Number.isNaN(Date.parse(last)) ? today : last)
   /** The day of the first click, until the second. */
@@ -28,7 +35,7 @@ export function Calendar({ first, last, today, choose }: Props) {
   const click = (day: string): void => {
     const [earlier, later] = [begun ?? day, day].toSorted()
     choose(earlier!, later!)
-    setBegun(begun === null ? day : null)
+    setBegun(begun === null && !isOneDay ? day : null)
     setCursor(day)
   }
   const moveByKey = (event: KeyboardEvent): void => {

@@ -34,6 +34,7 @@ export function TimePicker({ range, set }: RangeProps) {
         <Dropdown
           label="Time range"
           align="end"
+          isSheet
           button={{ icon: Clock, class: styles.range, 'aria-label': `Time range: ${text}` }}
           text={[<span>{text}</span>, <Icon of={ChevronDown} />]}
         >

@@ -21,7 +21,7 @@ export function timeAxis(colors: PageColors, { startMs, endMs, isRelative }: Sho
   const isRecent = isRelative && endMs - startMs <= dayMs
   return {
     ...axisOf(colors),
-    grid: { show: false },
+    grid: { stroke: colors.rule, width: 1 },
     space: 70,
     size: isRecent ? 22 : 36,
     values: (...args: Parameters<typeof timeTicks>) => timeTicks(...args).map((text) => (isRecent ? text.split('\n')[0]! : text)),

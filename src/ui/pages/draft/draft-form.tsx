@@ -1,5 +1,6 @@
 // The fields of a drafted rule. A comparison with a number at the end of its expression has fields of its own.
 import { FlaskConical, Plus, X } from 'lucide'
+import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { Button } from '../../design/button.tsx'
@@ -24,9 +25,11 @@ type Props = Readonly<{
   submit: (rule: DraftRule) => void
   /** Reports whether the fields differ from the rule that was last submitted. */
   setEdited: (isEdited: boolean) => void
+  /** Further actions, which may have forms of their own. */
+  children: ComponentChildren
 }>
 
-export function DraftForm({ rule: initial, comparison, isCondition, submit, setEdited }: Props) {
+export function DraftForm({ rule: initial, comparison, isCondition, submit, setEdited, children }: Props) {
   const [opened] = useState<Fields>({
     ...initial,
     query: comparison?.text ?? initial.expr,
@@ -58,60 +61,64 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
     </label>
   )
   return (
-    <form
-      id="draft"
-      class="box"
-      onSubmit={(event) => {
-        event.preventDefault()
-        discard()
-        setSubmitted(rule)
-        submit(ruleOf(rule))
-      }}
-    >
-      <div class={styles.query}>
-        <span aria-hidden="true">Query</span>
-        <Expression
-          text={query}
-          version={0}
-          set={(next) => change({ query: next })}
-          run={() => document.forms.namedItem('draft')!.requestSubmit()}
-          cancel={() => {}}
-          wantsEditor
-          label="Query"
-        />
-      </div>
-      <div class={styles.fields}>
-        <label>
-          Condition
-          <Choice value={operator} choose={(next) => change({ operator: next })} options={[...operators, [anyResult, 'Has a result']]} />
-        </label>
-        {operator !== anyResult && (
+    <section class="box">
+      <form
+        id="draft"
+        onSubmit={(event) => {
+          event.preventDefault()
+          discard()
+          setSubmitted(rule)
+          submit(ruleOf(rule))
+        }}
+      >
+        <div class={styles.query}>
+          <span aria-hidden="true">Query</span>
+          <Expression
+            text={query}
+            version={0}
+            set={(next) => change({ query: next })}
+            run={() => document.forms.namedItem('draft')!.requestSubmit()}
+            cancel={() => {}}
+            wantsEditor
+            label="Query"
+          />
+        </div>
+        <div class={styles.fields}>
           <label>
-            Threshold
-            <input
-              required
-              pattern="[^,]*"
-              title="A number such as 0.9, without commas"
-              value={threshold}
-              onInput={(event) => change({ threshold: event.currentTarget.value })}
-            />
+            Condition
+            <Choice value={operator} choose={(next) => change({ operator: next })} options={[...operators, [anyResult, 'Has a result']]} />
           </label>
-        )}
-        {duration('for', 'For')}
-        {duration('keepFiringFor', 'Keep firing for')}
-        <label class={styles.wide}>
-          Name
-          <input value={rule.name} required onInput={(event) => change(renamed(rule, event.currentTarget.value))} />
-        </label>
+          {operator !== anyResult && (
+            <label>
+              Threshold
+              <input
+                required
+                pattern="[^,]*"
+                title="A number such as 0.9, without commas"
+                value={threshold}
+                onInput={(event) => change({ threshold: event.currentTarget.value })}
+              />
+            </label>
+          )}
+          {duration('for', 'For')}
+          {duration('keepFiringFor', 'Keep firing for')}
+          <label class={styles.wide}>
+            Name
+            <input value={rule.name} required onInput={(event) => change(renamed(rule, event.currentTarget.value))} />
+          </label>
+        </div>
+        <div class={styles.pairs}>
+          <PairFields what="label" pairs={rule.labels} set={(labels) => change({ labels })} />
+          <PairFields what="annotation" pairs={rule.annotations} set={(annotations) => change({ annotations })} />
+        </div>
+      </form>
+      <div class={styles.actions}>
+        <Button type="submit" form="draft" kind="primary" icon={FlaskConical}>
+          Backtest
+        </Button>
+        {children}
       </div>
-      <div class={styles.pairs}>
-        <PairFields what="label" pairs={rule.labels} set={(labels) => change({ labels })} />
-        <PairFields what="annotation" pairs={rule.annotations} set={(annotations) => change({ annotations })} />
-      </div>
-      <Button type="submit" kind="primary" icon={FlaskConical}>
-        Backtest
-      </Button>
-    </form>
+    </section>
   )
 }
 

@@ -3,9 +3,11 @@ import { useMemo } from 'preact/hooks'
 import type { RuleBacktest } from '../../../../protocols/http/backtest.ts'
 import type { SeriesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { columnsOf } from '../../graphs/columns.ts'
+import { colorOf, grey, red } from '../../graphs/line-colors.ts'
 import { Plot, type Shade } from '../../graphs/plot.tsx'
 import { useApi } from '../../server/load.ts'
-import { clockText, commonLabels, seriesText } from '../../text.ts'
+import { clockText, commonLabels, seriesText, type LabelSet } from '../../text.ts'
+import type { Pairs } from './draft-rule.ts'
 import styles from './draft-graph.module.css'
 
 const graphSteps = 500
@@ -18,12 +20,14 @@ type Props = Readonly<{
   /** Parameters that restrict the query to a tenant. */
   restriction: Readonly<Record<string, string>>
   found: RuleBacktest | undefined
+  /** The labels that the rule sets, in place of those of a series. */
+  ruleLabels: Pairs
   unit: string
   zoom: (startMs: number, endMs: number) => void
 }>
 
 /** A graph of the query with the threshold, and of the times when any alert was pending or firing. */
-export function DraftGraph({ query, threshold, range: { startMs, endMs }, restriction, found, unit, zoom }: Props) {
+export function DraftGraph({ query, threshold, range: { startMs, endMs }, restriction, found, ruleLabels, unit, zoom }: Props) {
   const stepMs = Math.max(1_000, Math.ceil((endMs - startMs) / graphSteps / 1000) * 1000)
   // The last step is at the end, so that a server that has just started has a value to show
   const firstMs = endMs - Math.floor((endMs - startMs) / stepMs) * stepMs
@@ -35,7 +39,23 @@ export function DraftGraph({ query, threshold, range: { startMs, endMs }, restri
     limit: String(linesMax + 1),
   })
   const all = answer?.data.result ?? []
-  const lines = useMemo(() => all.slice(0, linesMax), [answer])
+  const lines = useMemo(() => {
+    const fired = (found?.alerts ?? []).filter(({ periods }) => periods.some(({ firedAtMs }) => firedAtMs !== null))
+    const replaced = new Set(['__name__', 'alertname', ...ruleLabels.map(([name]) => name)])
+    const hasFired = (metric: LabelSet): boolean => {
+      const kept = Object.entries(metric).filter(([name]) => !replaced.has(name))
+      return fired.some(({ labels }) => kept.every(([name, value]) => labels[name] === value))
+    }
+    // Later lines are drawn over earlier ones
+    return all
+      .slice(0, linesMax)
+      .map((series) => ({ ...series, hasFired: hasFired(series.metric) }))
+      .sort((a, b) => Number(a.hasFired) - Number(b.hasFired))
+  }, [answer, found])
+  const firedCount = lines.filter(({ hasFired }) => hasFired).length
+  const lineStyles = lines.map(({ hasFired }, i) =>
+    firedCount === 0 ? { color: colorOf(i) } : hasFired ? { color: red, isStrong: true } : { color: grey },
+  )
   const data = useMemo(() => columnsOf(lines.map(({ values }) => values ?? []), firstMs, endMs, stepMs), [lines, firstMs, endMs]) // prettier-ignore
   const names = useMemo(() => {
     const common = new Set(Object.keys(commonLabels(lines.map(({ metric }) => metric))))
@@ -45,7 +65,7 @@ export function DraftGraph({ query, threshold, range: { startMs, endMs }, restri
   return (
     <>
       <Plot
-        {...{ data, startMs, endMs, threshold, shades, unit, names, zoom }}
+        {...{ data, startMs, endMs, threshold, shades, unit, names, lineStyles, zoom }}
         heightPx={260}
         label={`The query since ${clockText(startMs)}`}
       />
@@ -53,6 +73,16 @@ export function DraftGraph({ query, threshold, range: { startMs, endMs }, restri
         {threshold !== null && <span data-mark="threshold">Threshold</span>}
         <span data-mark="pending">Pending</span>
         <span data-mark="firing">Firing</span>
+        {firedCount > 0 && (
+          <span data-mark="line" style={{ '--color': red }}>
+            Series that fired
+          </span>
+        )}
+        {firedCount > 0 && firedCount < lines.length && (
+          <span data-mark="line" style={{ '--color': grey }}>
+            Other series
+          </span>
+        )}
         {answer !== null && <span class="push">{all.length > linesMax ? `The first ${linesMax}` : all.length || 'No'} series</span>}
       </p>
     </>

@@ -20,6 +20,10 @@ const shownMax = 100
 
 const times = (count: number): string => (count === 1 ? 'once' : `${countText(count)} times`)
 
+/** `webhook[0]` becomes `webhook`, and `webhook[1]` becomes `webhook 2`. */
+const integrationText = (integration: string): string =>
+  integration.replace(/\[(\d+)\]$/, (_, index: string) => (index === '0' ? '' : ` ${Number(index) + 1}`))
+
 /** The periods in which an alert fired, the oldest first. */
 export function firingsOf({ alerts }: RuleBacktest): Firing[] {
   return alerts
@@ -93,6 +97,9 @@ export function Notifications({ notifications }: Pick<Backtest, 'notifications'>
   if (notifications === null) return null
   const { origin, receivers, first } = notifications
   const count = receivers.flatMap(({ integrations }) => integrations).reduce((sum, one) => sum + one.notifications, 0)
+  const notified = receivers.filter(({ integrations }) => integrations.some((one) => one.notifications > 0))
+  const whom = notified.length === 1 ? notified[0]!.name : `${notified.length} receivers`
+  const sent = `${countText(count)} ${count === 1 ? 'notification' : 'notifications'} would have been sent to ${whom}`
   return (
     <section>
       <h2>Notifications</h2>
@@ -104,7 +111,7 @@ export function Notifications({ notifications }: Pick<Backtest, 'notifications'>
               (one) => (
                 <tr key={`${name} ${one.integration}`}>
                   <td class="name">
-                    <b>{name}</b> <span class="quiet">{one.integration}</span>
+                    <b>{name}</b> <span class="quiet">{integrationText(one.integration)}</span>
                   </td>
                   <td class="number">{countText(one.notifications - one.resolved)}</td>
                   <td class="number">{countText(one.resolved)}</td>
@@ -114,9 +121,9 @@ export function Notifications({ notifications }: Pick<Backtest, 'notifications'>
           )}
         </Table>
       )}
-      <p class="hint small">
-        {count === 0 ? 'Nobody would have been notified' : `${countText(count)} would have been sent`}, with the current routes of {origin}.
-        Grouping, inhibition and time intervals apply; silences do not.
+      <p class="hint small name">
+        {count === 0 ? 'Nobody would have been notified' : sent}, with the current routes of {origin}. Grouping, inhibition and time
+        intervals apply; silences do not.
       </p>
       {count > 0 && (
         <details>
@@ -141,7 +148,7 @@ function Sent({
     <li>
       <b>{clockText(atMs)}</b>
       <span class="name">
-        {receiver} <span class="quiet">{integration}</span>
+        {receiver} <span class="quiet">{integrationText(integration)}</span>
       </span>
       <span>
         {reason}: {countText(firing)} firing, {countText(resolved)} resolved

@@ -5,6 +5,7 @@ import { useApi, useLoadState } from '../../server/load.ts'
 import { State } from '../../design/state.tsx'
 import { countText, durationText, queryLink, valueCounts } from '../../text.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
+import { describePart } from './query-descriptions.ts'
 import { WhereItRuns } from './query-plan.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
 import styles from './query-tree.module.css'
@@ -47,6 +48,7 @@ function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
   }
   const loaded = useLoadState(type === 'scalar' || type === 'string' ? null : `${timeMs} ${text}`, load)
   const found = loaded.answer
+  const description = describePart(part)
   return (
     <li>
       <div class={styles.part}>
@@ -55,21 +57,20 @@ function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
         </a>
         {found !== null && (
           <>
+            <State of={found.count === 0 ? 'bad' : 'good'} isBadge>
+              {found.count === 0 ? 'No series' : `${countText(found.count)} series`}
+            </State>
             <span class={styles.labels}>
               {found.labels.slice(0, 6).map(([label, values]) => (
-                <span key={label} title={`Number of values of ${label}`}>
-                  {label} <b>{values}</b>
+                <span key={label}>
+                  <b>{label}</b>: {values} {values === 1 ? 'value' : 'values'}
                 </span>
               ))}
-            </span>
-            <span class={styles.result}>
-              <State of={found.count === 0 ? 'bad' : 'good'} isBadge>
-                {found.count === 0 ? 'No series' : `${countText(found.count)} series`}
-              </State>
-              <span class="quiet small number">{durationText(found.tookMs)}</span>
+              <span>took {durationText(found.tookMs)}</span>
             </span>
           </>
         )}
+        {description !== '' && <p>{description}</p>}
       </div>
       <LoadBoundary of={[loaded]} />
       {parts.length > 0 && (

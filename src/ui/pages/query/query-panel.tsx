@@ -17,6 +17,7 @@ import { readResolution, stepOf } from '../../graphs/resolution.ts'
 import { isOn } from '../../browser/settings.ts'
 import { countText, durationText, readDuration } from '../../text.ts'
 import { rangeBetween, useCarriedRange } from '../../time/range.ts'
+import { InstantPicker } from '../../time/instant-picker.tsx'
 import { TimePicker } from '../../time/time-picker.tsx'
 import { Actions } from './query-actions.tsx'
 import { useQueries, type Asked } from './query-answers.ts'
@@ -112,7 +113,7 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
       <div class={styles.controls} data-undimmed>
         <Actions exprs={typed} set={(values) => set({ tab, ...values })} {...{ showsTree, format, remove }} />
         <span class={styles.run}>
-          <TimePicker range={range} set={setRange} />
+          {tab === 'graph' ? <TimePicker range={range} set={setRange} /> : <InstantPicker range={range} endMs={endMs} set={setRange} />}
           {queries.isRunning ? (
             <Button icon={CircleStop} onClick={queries.cancel} children="Cancel" />
           ) : (

@@ -54,10 +54,10 @@ export function Results(props: {
           unit={unit}
         />
       )}
-      {showsExemplars && first.isRange && Exemplars !== null && now.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
       {now.map((answer) => (
         <Rest key={answer.expr} answer={answer} zoom={zoom} isNamed={now.length > 1} Table={Table} />
       ))}
+      {showsExemplars && first.isRange && Exemplars !== null && now.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
     </>
   )
 }
@@ -112,7 +112,7 @@ function Rest({ answer, zoom, isNamed, Table }: { answer: Answered; zoom: Zoom; 
   return (
     <>
       {isNamed && <pre class={styles.expression}>{expr}</pre>}
-      {Table !== null && <Table series={series} />}
+      {Table !== null && <Table key={expr} series={series} isOrdered={/\b(sort\w*\s*\(|topk\b|bottomk\b)/i.test(expr)} />}
       {histograms.length > 0 && <Bars series={histograms} />}
       <p class="hint small">Evaluated at {timeText(answer.endMs)}</p>
     </>

@@ -6,7 +6,8 @@ import { Button } from '../../design/button.tsx'
 import { CommonLabels } from '../../design/labels.tsx'
 import { Filter } from '../../design/choices.tsx'
 import { matches, commonLabels, seriesText, tellingLabels, type LabelSet } from '../../text.ts'
-import { fewRows, LongTable } from '../../design/long-table.tsx'
+import { fewRows, LongTable, type Column } from '../../design/long-table.tsx'
+import { largest } from '../../graphs/extremes.ts'
 import { SeriesName } from '../../graphs/series-name.tsx'
 import styles from './query-results.module.css'
 import { valueText } from './query-value.ts'
@@ -20,16 +21,49 @@ function nameOf(series: WireSeries): string {
   return name
 }
 
-export function ResultTable({ series }: { series: readonly WireSeries[] }) {
+/** Sorts by the whole name, by the value, or by one label. */
+type Order = Readonly<{ by: 'series' | 'value' | `label ${string}`; direction: 'up' | 'down' }>
+
+/** Sorting more rows would delay the first view of them. */
+const presortedMax = 2_000
+/** The room that a column for a label needs, and the room that the rest of the page takes. */
+const [labelPx, restPx] = [150, 450]
+
+/** @param isOrdered whether the expression determines the order of its series. */
+export function ResultTable({ series, isOrdered }: { series: readonly WireSeries[]; isOrdered: boolean }) {
   const [filter, setFilter] = useState('')
-  const [order, setOrder] = useState<'' | 'name' | 'up' | 'down'>('')
+  const [chosenOrder, setOrder] = useState<Order | null>(null)
+  const order: Order | null = chosenOrder ?? (isOrdered || series.length > presortedMax ? null : { by: 'series', direction: 'up' })
   const rows = useMemo(
     () => sorted(filter === '' ? series : series.filter((one) => matches(filter, nameOf(one))), order),
-    [series, filter, order],
+    [series, filter, chosenOrder],
   )
   const common = useMemo(() => commonOf(series), [series])
   const hidden = new Set(Object.keys(common))
   const first = useMemo(() => (series.length > fewRows ? tellingLabels(series.slice(0, 1000).map(({ metric }) => metric)) : []), [series])
+  const labels = useMemo(() => labelLengths(series).filter(([name]) => !hidden.has(name)), [series])
+  const valueLength = useMemo(() => largest(series.map(({ value }) => value?.[1].length ?? Infinity)), [series])
+  const sortable = (by: Order['by'], atFirst: Order['direction'] = 'up'): Pick<Column<WireSeries>, 'order' | 'sort'> => ({
+    order: order?.by === by ? order.direction : '',
+    sort: () => setOrder({ by, direction: order?.by !== by ? atFirst : order.direction === 'up' ? 'down' : 'up' }),
+  })
+  const labelColumn = ([name, length]: (typeof labels)[number]): Column<WireSeries> => ({
+    name: name === '__name__' ? 'Metric' : name,
+    width: `minmax(0, ${Math.min(60, Math.max(length, name.length)) + 6}fr)`,
+    ...sortable(`label ${name}`),
+    show: (one) => <code title={nameOf(one)}>{labelOf(one, name)}</code>,
+  })
+  const seriesColumn: Column<WireSeries> = {
+    name: 'Series',
+    width: 'minmax(8rem, 1fr)',
+    ...sortable('series'),
+    show: (one) => (
+      <span title={nameOf(one)}>
+        <SeriesName labels={one.metric} without={hidden} first={first} />
+      </span>
+    ),
+  }
+  const hasLabelColumns = series.length > 1 && labels.length > 0 && labels.length * labelPx + restPx <= innerWidth
   return (
     <>
       <div class={styles.tools}>
@@ -64,23 +98,12 @@ export function ResultTable({ series }: { series: readonly WireSeries[] }) {
         label="Result"
         rows={rows}
         columns={[
-          {
-            name: 'Series',
-            width: 'minmax(8rem, 1fr)',
-            order: order === 'name' ? 'up' : '',
-            sort: () => setOrder(order === 'name' ? '' : 'name'),
-            show: (one) => (
-              <span title={nameOf(one)}>
-                <SeriesName labels={one.metric} without={hidden} first={first} />
-              </span>
-            ),
-          },
+          ...(hasLabelColumns ? labels.map(labelColumn) : [seriesColumn]),
           {
             name: 'Value',
-            width: rows.some(({ value }) => value === undefined) ? 'minmax(5rem, 40%)' : 'min(12.5rem, 35%)',
+            width: valueLength === Infinity ? 'minmax(5rem, 40%)' : `min(${Math.max(3.5, valueLength / 2)}rem, 45%)`,
             isNumber: true,
-            order: order === 'name' ? '' : order,
-            sort: () => setOrder(order === 'down' ? 'up' : 'down'),
+            ...sortable('value', 'down'),
             show: (one) => <code title={valueText(one)}>{valueText(one)}</code>,
           },
         ]}
@@ -95,12 +118,25 @@ function commonOf(series: readonly WireSeries[]): LabelSet {
   return common
 }
 
-function sorted(rows: readonly WireSeries[], order: '' | 'name' | 'up' | 'down'): readonly WireSeries[] {
-  if (order === '') return rows
-  if (order === 'name') return rows.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
-  const sign = order === 'up' ? 1 : -1
-  return rows.toSorted((a, b) => sign * (numberOf(valueText(a)) - numberOf(valueText(b))))
+/** The name of each label and the length of its longest value, the metric's name first. */
+function labelLengths(series: readonly WireSeries[]): (readonly [name: string, length: number])[] {
+  const lengths = new Map<string, number>()
+  for (const { metric } of series) for (const name in metric) lengths.set(name, Math.max(lengths.get(name) ?? 0, metric[name]!.length))
+  return [...lengths].sort(([a], [b]) => Number(b === '__name__') - Number(a === '__name__') || compareTexts(a, b))
 }
+
+const labelOf = ({ metric }: WireSeries, name: string): string => (Object.hasOwn(metric, name) ? metric[name]! : '')
+
+function sorted(rows: readonly WireSeries[], order: Order | null): readonly WireSeries[] {
+  if (order === null) return rows
+  const { by, direction } = order
+  const textOf = by === 'series' ? nameOf : by === 'value' ? valueText : (one: WireSeries) => labelOf(one, by.slice('label '.length))
+  const sign = direction === 'up' ? 1 : -1
+  return rows.toSorted((a, b) => sign * compareTexts(textOf(a), textOf(b)))
+}
+
+/** Numbers, such as the values of `le`, are compared as numbers. */
+const compareTexts = (a: string, b: string): number => numberOf(a) - numberOf(b) || Number(a > b) - Number(a < b)
 const numberOf = (text: string): number => Number(text.replace('Inf', 'Infinity')) || 0
 
 /** CSV with a column for each label. */

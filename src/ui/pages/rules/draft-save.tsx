@@ -1,14 +1,18 @@
 // Saves a drafted rule. The URL then says where it is, so that the next save replaces it.
+import { Save } from 'lucide'
 import { go } from '../../navigation/address.ts'
 import { Button } from '../../design/button.tsx'
 import { Problem } from '../../design/notice.tsx'
+import { Dropdown } from '../../design/popover.tsx'
 import { ruleGroup, type DraftRule } from '../draft/draft-rule.ts'
 import { defaultNamespace, groupLink, saveRule } from './requests.ts'
 import { useChange } from './use-change.ts'
 import { useForm } from '../../browser/drafts.ts'
 import styles from '../draft/draft-form.module.css'
 
-export function DraftSave({ rule, tenant, parameters }: Readonly<{ rule: DraftRule; tenant: string; parameters: URLSearchParams }>) {
+type Props = Readonly<{ rule: DraftRule; tenant: string; parameters: URLSearchParams; isTested: boolean }>
+
+export function DraftSave({ rule, tenant, parameters, isTested }: Props) {
   const { isBusy, problem, run } = useChange()
   const version = parameters.get('version')
   const [{ namespace, name }, change, discard] = useForm(`save rule ${version} ${rule.name}`, {
@@ -25,38 +29,36 @@ export function DraftSave({ rule, tenant, parameters }: Readonly<{ rule: DraftRu
     discard()
     go('draft', next, true)
   }
+  if (!isTested) return <Button icon={Save} disabled title="Backtest the rule first" children="Save rule" />
+  const form = (close: () => void) => (
+    <form class={styles.save} onSubmit={(event) => (event.preventDefault(), run(() => save().then(close)))}>
+      <label>
+        Namespace
+        <input
+          required
+          disabled={replaced !== null}
+          value={namespace}
+          onInput={(event) => change({ namespace: event.currentTarget.value })}
+        />
+      </label>
+      <label>
+        Group
+        <input required disabled={replaced !== null} value={name} onInput={(event) => change({ name: event.currentTarget.value })} />
+      </label>
+      <span class="hint small">{replaced === null ? 'Adds the rule to this group.' : 'Replaces the saved rule.'}</span>
+      <Problem text={problem} />
+      <Button type="submit" kind="primary" disabled={isBusy}>
+        Save
+      </Button>
+    </form>
+  )
   return (
-    <section>
-      <h2>Save the rule</h2>
-      <form class="box" onSubmit={(event) => (event.preventDefault(), run(save))}>
-        <div class={styles.save}>
-          <label>
-            Namespace
-            <input
-              required
-              disabled={replaced !== null}
-              value={namespace}
-              onInput={(event) => change({ namespace: event.currentTarget.value })}
-            />
-          </label>
-          <label>
-            Group
-            <input required disabled={replaced !== null} value={name} onInput={(event) => change({ name: event.currentTarget.value })} />
-          </label>
-          <Button type="submit" disabled={isBusy}>
-            Save
-          </Button>
-          <span class="hint" role="status">
-            {parameters.has('saved')
-              ? 'Saved: the rule runs.'
-              : replaced === null
-                ? 'Adds the rule to this group.'
-                : 'Replaces the saved rule.'}
-          </span>
-          {replaced !== null && <a href={groupLink(address)}>Edit or delete the group</a>}
-        </div>
-        <Problem text={problem} />
-      </form>
-    </section>
+    <>
+      <Dropdown label="Save rule" text="Save rule" button={{ icon: Save }} children={form} />
+      <span class="quiet" role="status">
+        {parameters.has('saved') && 'Saved: the rule runs.'}
+      </span>
+      {replaced !== null && <a href={groupLink(address)}>Edit or delete the group</a>}
+    </>
   )
 }

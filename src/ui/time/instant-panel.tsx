@@ -1,0 +1,83 @@
+// The popover for an evaluation time: presets, a calendar, and the time as text. The range keeps its length, and ends at that time.
+import { useState } from 'preact/hooks'
+import { Button } from '../design/button.tsx'
+import { MenuItem, MenuItems } from '../design/menu.tsx'
+import { Problem } from '../design/notice.tsx'
+import { nowMs } from '../server/clock.ts'
+import { timeText, zoneText } from '../text.ts'
+import { Calendar } from './calendar.tsx'
+import styles from './range-panel.module.css'
+import { readEnd } from './range-text.ts'
+import { lastRange, rangeBetween, resolveRange } from './range.ts'
+import type { RangeProps } from './time-picker.tsx'
+import { timeOf } from './times.ts'
+
+const presets = Object.entries({
+  Now: 'now',
+  '5 minutes ago': 'now-5m',
+  '15 minutes ago': 'now-15m',
+  '1 hour ago': 'now-1h',
+  '6 hours ago': 'now-6h',
+  '1 day ago': 'now-1d',
+  '1 week ago': 'now-1w',
+})
+
+function readInstant(text: string): number | null {
+  const end = readEnd(text, true)
+  return end === null ? null : timeOf(end, nowMs(), true)
+}
+
+/** @param end the present evaluation time, as it is typed. */
+export function InstantPanel({ range, end, set }: RangeProps & Readonly<{ end: string }>) {
+  const [typed, setTyped] = useState(end)
+  const [hasTried, setTried] = useState(false)
+  const choose = (text: string): void => {
+    const ms = readInstant(text)
+    if (ms === null) return setTried(true)
+    const { startMs, endMs } = resolveRange(range, nowMs())
+    if (text.trim() !== 'now') set(rangeBetween(ms - (endMs - startMs), ms))
+    else set(range.to === 'now' ? range : lastRange(endMs - startMs))
+  }
+  const typedMs = readInstant(typed)
+  const isInvalid = hasTried && typedMs === null
+  const [day, clock] = timeText(typedMs ?? nowMs()).split(' ') as [string, string]
+  return (
+    <div class={styles.panel}>
+      <div class={styles.presets}>
+        <MenuItems>
+          {presets.map(([name, time]) => (
+            <MenuItem key={name} isChosen={time === end} onClick={() => choose(time)}>
+              {name}
+            </MenuItem>
+          ))}
+        </MenuItems>
+      </div>
+      <div class={styles.typed}>
+        <Calendar
+          first={day}
+          last={day}
+          today={timeText(nowMs()).slice(0, 10)}
+          isOneDay
+          choose={(chosen) => setTyped(`${chosen} ${clock}`)}
+        />
+        <label>
+          Time
+          <input
+            value={typed}
+            spellcheck={false}
+            aria-invalid={isInvalid}
+            onInput={(event) => setTyped(event.currentTarget.value)}
+            onKeyDown={(event) => event.key === 'Enter' && (event.preventDefault(), choose(typed))}
+          />
+        </label>
+        <Problem text={isInvalid ? 'Type a time such as now-6h, 14:30 or 2026-12-31 14:30.' : ''} />
+        <div class={styles.apply}>
+          <span class="quiet small">Times are in {zoneText()}</span>
+          <Button kind="primary" onClick={() => choose(typed)}>
+            Apply
+          </Button>
+        </div>
+      </div>
+    </div>
+  )
+}
