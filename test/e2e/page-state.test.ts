@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { startBrowser } from '../support/browser.ts'
+import { eventually, startBrowser } from '../support/browser.ts'
 import { buildUiIfStale } from '../support/build.ts'
 import { incidentRecord, writeRecord } from '../support/paging/incident-records.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'

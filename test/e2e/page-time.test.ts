@@ -107,10 +107,11 @@ describe.skipIf(missing !== '')(`time picker${missing === '' ? '' : ` (${missing
         .boundingBox()
         .then(({ y, height }) => y > 700 && y + height < 844),
     ).toBe(true)
-    const { x, y } = await page.getByRole('link', { name: 'Promhive' }).first().boundingBox()
+    const { x, y } = await button('Copy link').boundingBox()
+    await page.evaluate(`clicked = ''; addEventListener('click', ({ target }) => (clicked = target.textContent), true)`)
     await page.mouse.click(x + 5, y + 5)
     await button('Apply').waitFor({ state: 'detached' })
-    expect(parameter('g0.expr')).toBe('vector(1)')
+    expect(await page.evaluate('clicked')).toBe('')
   })
 
   it('selects days with two clicks in the calendar, in either order', async () => {
