@@ -13,13 +13,11 @@ type Props = Readonly<{
   close: () => void
   /** The edge that lines up with the same edge of the anchor. */
   align?: 'start' | 'end' | undefined
-  /** For much content: on a phone, it is a sheet at the bottom of the screen. */
-  isSheet?: boolean | undefined
   class?: string | undefined
   children: ComponentChildren
 }>
 
-export function Popover({ anchor, label, close, align = 'start', isSheet = false, class: own, children }: Props) {
+export function Popover({ anchor, label, close, align = 'start', class: own, children }: Props) {
   const layer = useRef<HTMLDivElement>(null)
   const latestClose = useRef(close)
   latestClose.current = close
@@ -51,15 +49,7 @@ export function Popover({ anchor, label, close, align = 'start', isSheet = false
   }, [])
   return (
     // With a tab index, a click on its background leaves the focus inside
-    <div
-      ref={layer}
-      popover="manual"
-      tabIndex={-1}
-      role="group"
-      aria-label={label}
-      class={classes(styles.popover, isSheet && styles.sheet, own)}
-    >
-      {isSheet && <div class={styles.outside} aria-hidden="true" onClick={close} />}
+    <div ref={layer} popover="manual" tabIndex={-1} role="group" aria-label={label} class={classes(styles.popover, own)}>
       {children}
     </div>
   )
@@ -72,14 +62,13 @@ export type DropdownProps = Readonly<{
   text?: ComponentChildren
   button?: ButtonStyle & Readonly<{ class?: string | undefined; title?: string; 'aria-label'?: string }>
   align?: 'start' | 'end'
-  isSheet?: boolean
   class?: string | undefined
   onClose?: () => void
   children: (close: () => void) => ComponentChildren
 }>
 
 /** A button that opens a popover. */
-export function Dropdown({ label, text, button, align, isSheet, class: own, onClose, children }: DropdownProps) {
+export function Dropdown({ label, text, button, align, class: own, onClose, children }: DropdownProps) {
   const anchor = useRef<HTMLElement | null>(null)
   const [isOpen, setOpen] = useState(false)
   const close = (): void => {
@@ -95,7 +84,7 @@ export function Dropdown({ label, text, button, align, isSheet, class: own, onCl
     <>
       <Button label={text === undefined ? label : undefined} {...button} aria-expanded={isOpen} onClick={toggle} children={text} />
       {isOpen && (
-        <Popover anchor={anchor} label={label} close={close} align={align} isSheet={isSheet} class={own}>
+        <Popover anchor={anchor} label={label} close={close} align={align} class={own}>
           {children(close)}
         </Popover>
       )}

@@ -6,6 +6,7 @@ import { Problem } from '../design/notice.tsx'
 import { nowMs } from '../server/clock.ts'
 import { timeText, zoneText } from '../text.ts'
 import { Calendar } from './calendar.tsx'
+import { PanelFrame } from './panel-frame.tsx'
 import styles from './range-panel.module.css'
 import { readEnd } from './range-text.ts'
 import { lastRange, rangeBetween, resolveRange } from './range.ts'
@@ -28,7 +29,7 @@ function readInstant(text: string): number | null {
 }
 
 /** @param end the present evaluation time, as it is typed. */
-export function InstantPanel({ range, end, set }: RangeProps & Readonly<{ end: string }>) {
+export function InstantPanel({ range, end, set, close }: RangeProps & Readonly<{ end: string; close: () => void }>) {
   const [typed, setTyped] = useState(end)
   const [hasTried, setTried] = useState(false)
   const choose = (text: string): void => {
@@ -42,7 +43,7 @@ export function InstantPanel({ range, end, set }: RangeProps & Readonly<{ end: s
   const isInvalid = hasTried && typedMs === null
   const [day, clock] = timeText(typedMs ?? nowMs()).split(' ') as [string, string]
   return (
-    <div class={styles.panel}>
+    <PanelFrame close={close}>
       <div class={styles.presets}>
         <MenuItems>
           {presets.map(([name, time]) => (
@@ -78,6 +79,6 @@ export function InstantPanel({ range, end, set }: RangeProps & Readonly<{ end: s
           </Button>
         </div>
       </div>
-    </div>
+    </PanelFrame>
   )
 }

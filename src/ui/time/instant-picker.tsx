@@ -14,19 +14,18 @@ export function InstantPicker({ range, endMs, set }: RangeProps & Readonly<{ end
     <Dropdown
       label="Evaluation time"
       align="end"
-      isSheet
       button={{ icon: Clock, class: styles.range, 'aria-label': `Evaluation time: ${end}`, title: 'Evaluation time' }}
       text={[
         <span>{endMs === null ? [<span class={styles.optional}>Evaluation time: </span>, 'Now'] : end}</span>,
         <Icon of={ChevronDown} />,
       ]}
     >
-      {(close) => <LaterPanel range={range} end={end} set={(next) => (set(next), close())} />}
+      {(close) => <LaterPanel range={range} end={end} set={(next) => (set(next), close())} close={close} />}
     </Dropdown>
   )
 }
 
-function LaterPanel(props: RangeProps & Readonly<{ end: string }>) {
+function LaterPanel(props: RangeProps & Readonly<{ end: string; close: () => void }>) {
   const Panel = useLater(true, async () => (await import('./instant-panel.tsx')).InstantPanel)
   return Panel && <Panel {...props} />
 }

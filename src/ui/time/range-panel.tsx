@@ -7,6 +7,7 @@ import { Problem } from '../design/notice.tsx'
 import { nowMs } from '../server/clock.ts'
 import { timeText, zoneText } from '../text.ts'
 import { Calendar } from './calendar.tsx'
+import { PanelFrame } from './panel-frame.tsx'
 import styles from './range-panel.module.css'
 import { calendarRanges, endText, rangeText, readEnd } from './range-text.ts'
 import { resolveRange, type TimeRange } from './range.ts'
@@ -15,15 +16,20 @@ import { timeOf } from './times.ts'
 const lengths = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '30d', '90d']
 const presets: readonly TimeRange[] = [...lengths.map((length) => ({ from: `now-${length}`, to: 'now' })), ...Object.values(calendarRanges)]
 
-export type PanelProps = Readonly<{ range: TimeRange; set: (range: TimeRange) => void; move: (startBy: number, endBy: number) => void }>
+export type PanelProps = Readonly<{
+  range: TimeRange
+  set: (range: TimeRange) => void
+  move: (startBy: number, endBy: number) => void
+  close: () => void
+}>
 
-export function RangePanel({ range, set, move }: PanelProps) {
+export function RangePanel({ range, set, move, close }: PanelProps) {
   const now = nowMs()
   // `now-1d` is the same as `now-24h`
   const isChosen = (preset: TimeRange): boolean =>
     preset.to === range.to && resolveRange(preset, now).startMs === resolveRange(range, now).startMs
   return (
-    <div class={styles.panel}>
+    <PanelFrame close={close}>
       <div class={styles.presets}>
         <MenuItems>
           {presets.map((preset) => (
@@ -39,11 +45,11 @@ export function RangePanel({ range, set, move }: PanelProps) {
         <Button icon={ChevronRight} children="Later" disabled={range.to === 'now'} onClick={() => move(0.5, 0.5)} />
         <Button icon={ZoomOut} children="Zoom out" onClick={() => move(-0.5, 0.5)} />
       </Joined>
-    </div>
+    </PanelFrame>
   )
 }
 
-function TypedRange({ range, set }: Omit<PanelProps, 'move'>) {
+function TypedRange({ range, set }: Pick<PanelProps, 'range' | 'set'>) {
   const [typed, setTyped] = useState({ from: endText(range.from), to: endText(range.to) })
   const [hasTried, setTried] = useState(false)
   const now = nowMs()

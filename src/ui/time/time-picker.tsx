@@ -34,11 +34,10 @@ export function TimePicker({ range, set }: RangeProps) {
         <Dropdown
           label="Time range"
           align="end"
-          isSheet
           button={{ icon: Clock, class: styles.range, 'aria-label': `Time range: ${text}` }}
           text={[<span>{text}</span>, <Icon of={ChevronDown} />]}
         >
-          {(close) => <LaterPanel range={range} set={(next) => (set(next), close())} move={move} />}
+          {(close) => <LaterPanel range={range} set={(next) => (set(next), close())} move={move} close={close} />}
         </Dropdown>
         <Button class={styles.optional} icon={ChevronRight} label="Later" disabled={range.to === 'now'} onClick={() => move(0.5, 0.5)} />
         <Button class={styles.optional} icon={ZoomOut} label="Zoom out" onClick={() => move(-0.5, 0.5)} />
