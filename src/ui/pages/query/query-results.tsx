@@ -58,6 +58,7 @@ export function Results(props: {
         <Rest key={answer.expr} answer={answer} zoom={zoom} isNamed={now.length > 1} Table={Table} />
       ))}
       {showsExemplars && first.isRange && Exemplars !== null && now.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
+      {!first.isRange && <p class="hint small">Evaluated at {timeText(first.endMs)}</p>}
     </>
   )
 }
@@ -114,7 +115,6 @@ function Rest({ answer, zoom, isNamed, Table }: { answer: Answered; zoom: Zoom; 
       {isNamed && <pre class={styles.expression}>{expr}</pre>}
       {Table !== null && <Table key={expr} series={series} isOrdered={/\b(sort\w*\s*\(|topk\b|bottomk\b)/i.test(expr)} />}
       {histograms.length > 0 && <Bars series={histograms} />}
-      <p class="hint small">Evaluated at {timeText(answer.endMs)}</p>
     </>
   )
 }
