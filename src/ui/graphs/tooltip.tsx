@@ -2,9 +2,9 @@
 import { useEffect, useState } from 'preact/hooks'
 import { countText, timeText } from '../text.ts'
 import type { Columns } from './columns.ts'
-import { colorOf } from './line-colors.ts'
+import { colorOf, type LineStyle } from './line-colors.ts'
 import { TooltipCard } from './tooltip-card.tsx'
-import { valueText } from './values.ts'
+import { columnFormat } from './values.ts'
 
 /** A position within `area`, the index of its time, and that of the line that is near it. */
 export type Pointer = Readonly<{ area: HTMLElement; leftPx: number; topPx: number; at: number; line: number | null }>
@@ -14,7 +14,7 @@ type Props = Readonly<{
   data: Columns
   only: number | null
   names: readonly string[] | undefined
-  lineStyles: readonly Readonly<{ color: number }>[] | undefined
+  lineStyles: readonly LineStyle[] | undefined
   unit: string
 }>
 
@@ -30,21 +30,26 @@ export function Tooltip({ pointer, data, only, names, lineStyles, unit }: Props)
   }, [])
   const { left, top } = pointer.area.getBoundingClientRect()
   const point = { x: left + pointer.leftPx, y: top + pointer.topPx }
+  const strength = (line: number): number => Number(lineStyles?.[line]?.isStrong === true)
   const all = data
     .slice(1)
     .flatMap(({ [pointer.at]: value }, line) => (typeof value === 'number' && (only ?? line) === line ? [{ line, value }] : []))
-    .sort((a, b) => b.value - a.value)
+    .sort((a, b) => strength(b.line) - strength(a.line) || b.value - a.value)
   if (all.length === 0 || point.y < 0 || point.y > innerHeight) return null
   // The line under the pointer is always among the rows
   const rows = all.filter(({ line }, i) => i < rowsMax || line === pointer.line)
+  const format = columnFormat(
+    rows.map(({ value }) => value),
+    unit,
+  )
   return (
     <TooltipCard
       pointer={point}
       title={timeText(data[0][pointer.at]! * 1000)}
       rows={rows.map(({ line, value }) => ({
-        color: colorOf(lineStyles?.[line]?.color ?? line),
+        color: lineStyles?.[line]?.color ?? colorOf(line),
         name: names?.[line] ?? '',
-        value: valueText(value, unit),
+        value: format(value),
         isNearest: line === pointer.line,
       }))}
       notes={all.length > rows.length ? [`${countText(all.length - rows.length)} more`] : []}
