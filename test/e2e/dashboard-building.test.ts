@@ -91,12 +91,7 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
     const uid = new URL(page.url()).searchParams.get('uid')
     return (await fetch(`${server.url}/api/promhive/dashboard/source?uid=${uid}`)).json()
   }
-  const [rate, failures, heat, table] = [
-    'HTTP requests per second by route',
-    'HTTP request errors, share',
-    'HTTP request duration',
-    'Queue by queue',
-  ]
+  const [rate, failures, heat, table] = ['HTTP requests per second by route', 'HTTP error rate', 'HTTP request duration', 'Queue size']
 
   it('makes a row with a rate, errors, a heat map and a table by mouse alone', async () => {
     await page.goto(`${server.url}/dashboards`)
@@ -169,7 +164,7 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
         ...common(3, 'stat', failures, 12, 1),
         targets: [{ refId: 'A', expr: `(${requests('{code=~"5.."}')} or 0 * ${requests('')}) / ${requests('')}`, legendFormat: failures }],
         fieldConfig: {
-          defaults: { unit: 'percentunit', thresholds: { mode: 'absolute', steps: [{ color: 'green', value: null }] } },
+          defaults: { unit: 'percentunit', thresholds: { mode: 'absolute', steps: [{ color: 'text', value: null }] } },
           overrides: [],
         },
       },
@@ -228,6 +223,10 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
     await field('Decimals').waitFor()
     await expectAccessible(page)
     await screenshot(page, 'building-phone')
+    const [bar, title] = await Promise.all(
+      [page.getByRole('group', { name: 'Editing' }), panel(table).getByRole('heading')].map((one) => one.boundingBox()),
+    )
+    expect(title.y).toBeGreaterThan(bar.y + bar.height)
     const [preview, sheet] = await Promise.all(
       [panel(table).getByText('Empty'), page.locator('[data-sheet]')].map((one) => one.boundingBox()),
     )

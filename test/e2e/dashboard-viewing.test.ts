@@ -183,7 +183,8 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
       })()`)
     await expect.poll(orangeRows, { timeout: 40_000, interval: 1_000 }).toBe(4)
     await screenshot(page, 'strip')
-    await page.getByLabel('Alerts and restarts').uncheck()
+    await page.getByRole('button', { name: 'More actions' }).click()
+    await page.getByRole('button', { name: 'Hide alerts and restarts' }).click()
     await eventually(orangeRows).toBe(0)
   })
 

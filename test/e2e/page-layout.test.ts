@@ -179,9 +179,46 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
 
     it('the editor of dashboards', async () => {
       await using visited = await visit(`dashboard${views.dashboard[1]}`, width)
-      const { page, check } = visited
-      await page.getByRole('button', { name: 'Edit', exact: true }).click()
+      const { page, check, open } = visited
+      const sheet = page.locator('[data-sheet]')
+      const button = (name, on = page) => on.getByRole('button', { name, exact: true })
+      /** The sheet covers the page on purpose. Each of its groups is scrolled into view, and may lie outside of the sheet's box. */
+      const checkSheet = async (state) => {
+        await sheet.waitFor()
+        await check(state, sheet)
+        for (const group of await sheet.locator('details').all()) {
+          if ((await group.getAttribute('open')) === null) await group.locator('summary').click()
+          await group.scrollIntoViewIfNeeded()
+          await check(`${state}-${await group.locator('summary b').innerText()}`, group)
+        }
+      }
+      await button('Edit').click()
       await check('editing')
+
+      await button('Edit timeseries').click()
+      await sheet.locator('.cm-content').waitFor()
+      await sheet.locator('.cm-content').fill('sum by (job) (scrape_duration_seconds{instance=~"a-long-name.example.org:9100|.+"})')
+      await checkSheet('graph')
+      await open(button('scrape_duration_seconds', sheet), 'metrics')
+      await open(sheet.getByRole('button', { name: /^instance=~/ }), 'filter')
+      await open(button('Add a filter', sheet), 'new-filter')
+      await open(sheet.getByRole('button', { name: /^Colour of/ }).first(), 'colours')
+      await button('Table', sheet.getByRole('group', { name: 'Visualization' })).click()
+      await sheet.locator('summary').getByText('Columns').waitFor()
+      await button('Add a threshold').click()
+      await checkSheet('table')
+      await open(button('Add a mapping'), 'mappings')
+
+      await button('Add a row').click()
+      await button('Move up').waitFor()
+      await checkSheet('row')
+      await button('Settings').click()
+      await button('Add the variable').waitFor()
+      await checkSheet('settings')
+      await open(button('Delete the dashboard'), 'delete')
+      await button('Versions').click()
+      await checkSheet('versions')
+      await open(button('Cancel'), 'discard')
     })
   })
 })

@@ -8,7 +8,8 @@ export const queryFormats: ReadonlyMap<string, Json> = new Map([
   ['heatmap', { format: 'heatmap', instant: undefined, range: undefined }],
 ])
 
-const allGreen = { mode: 'absolute', steps: [{ color: 'green', value: null }] }
+/** Green would call every value good. `text` is Grafana's name for the colour of ordinary text. */
+const neutral = (color: 'text' | 'blue'): Json => ({ mode: 'absolute', steps: [{ color, value: null }] })
 const redBelowOne = {
   mode: 'absolute',
   steps: [
@@ -18,9 +19,9 @@ const redBelowOne = {
 }
 /** For the kinds that are coloured by value. Without thresholds, values from 80 on would be red, and the states 0 and 1 both green. */
 const defaultThresholds: ReadonlyMap<string, Json> = new Map<string, Json>([
-  ['stat', allGreen],
-  ['gauge', allGreen],
-  ['bargauge', allGreen],
+  ['stat', neutral('text')],
+  ['gauge', neutral('blue')],
+  ['bargauge', neutral('blue')],
   ['state-timeline', redBelowOne],
 ])
 

@@ -22,6 +22,8 @@ type Panel = Readonly<{
   max?: number
   /** Thresholds for a warning and for a bad value. */
   worse?: readonly [number, number]
+  /** In place of `worse`: colours, and the values from which they apply. */
+  steps?: readonly Readonly<{ color: string; value: number | null }>[]
   /** Text for an empty result, which is good news in this panel. */
   nothing?: string
   /** Texts that are shown instead of these values. */
@@ -148,7 +150,7 @@ function panelOf(panel: Panel): Json {
     nothing,
   } = panel
   const isGraph = kind === 'timeseries'
-  const steps = worse === undefined ? [{ color: isGraph ? 'green' : 'blue', value: null }] : [{ color: 'green', value: null }, { color: 'orange', value: worse[0] }, { color: 'red', value: worse[1] }] // prettier-ignore
+  const steps = panel.steps ?? (worse === undefined ? [{ color: isGraph ? 'green' : 'blue', value: null }] : [{ color: 'green', value: null }, { color: 'orange', value: worse[0] }, { color: 'red', value: worse[1] }]) // prettier-ignore
   const custom = {
     fillOpacity: isStacked ? 35 : 10,
     lineWidth: 1,
@@ -194,7 +196,7 @@ function panelOf(panel: Panel): Json {
         ? { showHeader: true }
         : {
             reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
-            ...(kind === 'stat' && { graphMode: 'none', colorMode: worse === undefined ? 'none' : 'value' }),
+            ...(kind === 'stat' && { graphMode: 'none', colorMode: steps.length === 1 ? 'none' : 'value' }),
             ...(panel.isNamed === true && { textMode: 'value_and_name' }),
             ...(kind === 'bargauge' && { orientation: 'horizontal' }),
           },

@@ -15,6 +15,7 @@ const memory = `1 - node_memory_MemAvailable_bytes{${of}} / node_memory_MemTotal
 const cpus = `scalar(count(count by (cpu) (node_cpu_seconds_total{${of}})))`
 const rate = (metric: string, matchers = of): string => `rate(${metric}{${matchers}}[$__rate_interval])`
 const cpuShare = (modes: string): string => `sum by (mode) (${rate('node_cpu_seconds_total', `${of}, ${modes}`)}) / ${cpus}`
+const daySeconds = 86_400
 const tall = { height: 5 }
 
 export const machine = dashboard({
@@ -42,6 +43,12 @@ export const machine = dashboard({
           ...tall,
           unit: 's',
           texts: { '-1': 'never' },
+          steps: [
+            { color: 'green', value: null },
+            { color: 'red', value: 0 },
+            { color: 'orange', value: daySeconds },
+            { color: 'green', value: 7 * daySeconds },
+          ],
           description: 'Predicted from the trend of the last six hours.',
         },
       ],

@@ -1,4 +1,6 @@
-// Draws events in graphs: restarts and new versions as lines, firing alerts as a strip at the top, and annotations of the file.
+// Draws events in graphs: restarts and new versions as dashed lines with icons, firing alerts as a strip at the top, and annotations
+// of the file.
+import { ArrowUp, RotateCw, type IconNode } from 'lucide'
 import type uPlot from 'uplot'
 import { visible } from './colors.ts'
 import type { PageColors } from './theme-colors.ts'
@@ -14,6 +16,7 @@ export type Mark = Readonly<{
 }>
 
 const stripPx = 4
+const iconPx = 12
 
 export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColors): void {
   const { ctx, bbox } = plot
@@ -24,7 +27,7 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
     if (right < left) continue
     ctx.globalAlpha = kind === 'firing' ? 1 : toMs > fromMs ? 0.12 : 0.8
     ctx.fillStyle = {
-      restart: visible('orange', colors.theme, 3),
+      restart: colors.quiet,
       version: colors.main,
       firing: { bad: visible('red', colors.theme, 3), warning: visible('orange', colors.theme, 3), off: colors.quiet }[level],
       file: visible(color, colors.theme, 3) || colors.main,
@@ -32,7 +35,21 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
     const width = Math.max(devicePixelRatio, right - left)
     // The strip lies in the padding above the graph, where it covers no line
     if (kind === 'firing') ctx.fillRect(left, bbox.top - (stripPx + 2) * devicePixelRatio, width, stripPx * devicePixelRatio)
-    else ctx.fillRect(left, bbox.top, width, bbox.height)
+    else if (kind === 'file') ctx.fillRect(left, bbox.top, width, bbox.height)
+    else drawEvent(plot, left, kind === 'restart' ? RotateCw : ArrowUp)
   }
+  ctx.restore()
+}
+
+/** @param icon consists of paths only. */
+function drawEvent({ ctx, bbox }: uPlot, x: number, icon: IconNode): void {
+  const [size, dash] = [iconPx * devicePixelRatio, 3 * devicePixelRatio]
+  for (let y = size; y < bbox.height - dash; y += 2 * dash) ctx.fillRect(Math.round(x), bbox.top + y, devicePixelRatio, dash)
+  ctx.save()
+  ctx.translate(x - size / 2, bbox.top - size / 6)
+  ctx.scale(size / 24, size / 24)
+  ctx.setLineDash([])
+  Object.assign(ctx, { strokeStyle: ctx.fillStyle, lineWidth: 3, globalAlpha: 1 })
+  for (const [, { d }] of icon) ctx.stroke(new Path2D(String(d)))
   ctx.restore()
 }

@@ -1,5 +1,5 @@
 // The items of the menus at the top of a dashboard.
-import { Check, Download, Link, Monitor } from 'lucide'
+import { Check, Download, Eye, EyeOff, Link, Monitor } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import type { DashboardData } from '../../../protocols/http/dashboards.ts'
 import { copyText } from '../browser/copy.ts'
@@ -17,24 +17,32 @@ export const Intervals = ({ refresh, choose }: Readonly<{ refresh: string; choos
   </MenuItems>
 )
 
-export type ActionsProps = Readonly<{ dashboard: DashboardData; link: () => string; enterKiosk: () => void; close: () => void }>
+export type ActionsProps = Readonly<{
+  dashboard: DashboardData
+  link: () => string
+  hasMarks: boolean
+  setMarks: (isOn: boolean) => void
+  enterKiosk: () => void
+  close: () => void
+}>
 
-export const Actions = ({ dashboard: { uid, isOwn }, link, enterKiosk, close }: ActionsProps) => (
+export const Actions = ({ dashboard: { uid }, link, hasMarks, setMarks, enterKiosk, close }: ActionsProps) => (
   <MenuItems>
     <CopyLink link={link} close={close} />
     <MenuItem icon={Monitor} onClick={enterKiosk}>
       Kiosk mode
     </MenuItem>
-    {isOwn && (
-      <MenuItem
-        icon={Download}
-        href={`api/promhive/dashboard?${new URLSearchParams({ uid, file: '1' }).toString()}`}
-        download
-        onClick={close}
-      >
-        Save for Grafana
-      </MenuItem>
-    )}
+    <MenuItem icon={hasMarks ? EyeOff : Eye} onClick={() => (setMarks(!hasMarks), close())}>
+      {hasMarks ? 'Hide' : 'Show'} alerts and restarts
+    </MenuItem>
+    <MenuItem
+      icon={Download}
+      href={`api/promhive/dashboard/source?${new URLSearchParams({ uid }).toString()}`}
+      download={`${uid}.json`}
+      onClick={close}
+    >
+      Export JSON
+    </MenuItem>
   </MenuItems>
 )
 

@@ -80,6 +80,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const hasMarks = parameters.get('marks') !== 'false'
   const [showsVariables, setShowsVariables] = useState(false)
   const hasControls = mode === '' || mode === 'tv'
+  const hasVariables = held.length + marked.length + dashboard.links.length > 0
   const outage = useOutage()
   const link = (panel?: string): string => sharedLink(shown, state?.held ?? [], panel)
   const viewed = (mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''
@@ -96,15 +97,17 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
             />
             {hasControls && (
               <div class={styles.controls}>
-                <Button
-                  class={styles.unfold}
-                  icon={SlidersHorizontal}
-                  aria-label={`Variables and links: ${values}`}
-                  aria-expanded={showsVariables}
-                  onClick={() => setShowsVariables(!showsVariables)}
-                >
-                  <span>{values}</span>
-                </Button>
+                {hasVariables && (
+                  <Button
+                    class={styles.unfold}
+                    icon={SlidersHorizontal}
+                    aria-label={`Variables and links: ${values}`}
+                    aria-expanded={showsVariables}
+                    onClick={() => setShowsVariables(!showsVariables)}
+                  >
+                    <span>{values}</span>
+                  </Button>
+                )}
                 <TimePicker range={range} set={setRange} />
                 <RefreshControl refresh={refresh} choose={(every) => set({ refresh: every })} again={again} />
               </div>
@@ -112,7 +115,13 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
             <div class={styles.actions}>
               {mode === '' && action}
               {mode === '' && editor === undefined && (
-                <DashboardMenu dashboard={dashboard} link={link} enterKiosk={() => set({ kiosk: 'true' })} />
+                <DashboardMenu
+                  dashboard={dashboard}
+                  link={link}
+                  hasMarks={hasMarks}
+                  setMarks={(isOn) => set({ marks: isOn ? null : 'false' })}
+                  enterKiosk={() => set({ kiosk: 'true' })}
+                />
               )}
               {mode !== '' && <Button kind="plain" icon={Minimize} label="Exit kiosk mode" onClick={leaveKiosk} />}
             </div>
@@ -125,7 +134,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
           </Notice>
         )}
       </div>
-      {hasControls && (
+      {hasControls && hasVariables && (
         <div class={styles.variables} role="group" aria-label="Variables" data-open={showsVariables || undefined}>
           {held.map((one) => (
             <VariableControl key={one.variable.name} held={one} choose={(values) => choose(one.variable.name, values)} />
@@ -140,7 +149,6 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
                 set={(isOn) => set({ [`mark-${one.name}`]: String(isOn) })}
               />
             ))}
-            <MarksControl name="Alerts and restarts" isOn={hasMarks} set={(isOn) => set({ marks: isOn ? null : 'false' })} />
           </div>
         </div>
       )}

@@ -145,7 +145,7 @@ export function openEditor(place: HTMLElement, { text, label, hint, changed, run
         editorTheme,
         EditorView.lineWrapping,
         EditorView.domEventHandlers({ beforeinput: replaceSelected }),
-        EditorView.contentAttributes.of({ 'aria-label': label }),
+        EditorView.contentAttributes.of({ 'aria-label': label, tabindex: '0' }),
         EditorView.updateListener.of((update) => {
           if (update.docChanged) changed(update.state.doc.toString())
         }),

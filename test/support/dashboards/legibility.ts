@@ -64,6 +64,10 @@ function findFaults(root) {
         // The elements around a popover or dialog do not clip it
         if (box.right <= box.left || box.bottom <= box.top || outer.matches(':popover-open, :modal')) break
       }
+      // The cells of a row scroll out of view below its pinned last cell
+      const pinned = node.parentElement.closest('tr')?.lastElementChild
+      if (pinned && !pinned.contains(node) && getComputedStyle(pinned).right === '0px' && getComputedStyle(pinned).position === 'sticky')
+        box.right = Math.min(box.right, pinned.getBoundingClientRect().left)
       if (box.right <= box.left || box.bottom <= box.top) continue
       const frame = root.getBoundingClientRect()
       if (box.left < Math.max(0, frame.left) - tolerancePx || box.right > Math.min(innerWidth, frame.right) + tolerancePx)

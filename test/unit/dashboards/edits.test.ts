@@ -122,8 +122,8 @@ describe.each(
     const [timeline, stat] = ['state-timeline', 'stat'].map((type) => ({ kind: 'panel', type }))
     const colorsAfter = (...edits) => first(...edits).field.thresholds.steps.map(({ color }) => color)
     expect(colorsAfter(stat, timeline)).toEqual(['red', 'green'])
-    expect(colorsAfter(timeline, stat)).toEqual(['green'])
-    expect(colorsAfter(stat, { kind: 'panel', thresholds: [{ color: 'blue', value: null }] }, timeline)).toEqual(['blue'])
+    expect(colorsAfter(timeline, stat)).toEqual(['text'])
+    expect(colorsAfter(stat, { kind: 'panel', thresholds: [{ color: 'purple', value: null }] }, timeline)).toEqual(['purple'])
   })
 
   it('patches a panel by its JSON', () => {

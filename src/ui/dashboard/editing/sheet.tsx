@@ -49,15 +49,17 @@ type GroupProps = Readonly<{
   title: string
   /** Its present settings, in a few words. */ summary?: string
   isOpenAtFirst?: boolean
+  /** In a large window, the group lies below the dashboard, where it has more room. */
+  isWide?: boolean
   children: ComponentChildren
 }>
 
 /** Settings that can be folded away. */
-export function Group({ title, summary = '', isOpenAtFirst = false, children }: GroupProps) {
+export function Group({ title, summary = '', isOpenAtFirst = false, isWide = false, children }: GroupProps) {
   const [isOpen, setOpen] = useState(opened.get(title) ?? isOpenAtFirst)
   const toggled = (isNowOpen: boolean): void => (opened.set(title, isNowOpen), setOpen(isNowOpen))
   return (
-    <details class={styles.group} open={isOpen} onToggle={(event) => toggled(event.currentTarget.open)}>
+    <details class={styles.group} data-wide={isWide || undefined} open={isOpen} onToggle={(event) => toggled(event.currentTarget.open)}>
       <Summary>
         <b>{title}</b> <span class={styles.summary}>{summary}</span>
       </Summary>

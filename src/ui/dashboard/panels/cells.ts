@@ -38,6 +38,20 @@ export function cellsOf(area: Size, count: number, aspect: number, least: Size):
   return count > 1 ? { ...best, height: Math.max(least.height, best.height) } : best
 }
 
+/** The height that cells need on a phone, where their panel grows with them. */
+export const stackedHeight = (count: number, columns: number, cellPx: number): string =>
+  `${Math.ceil(count / columns) * (cellPx + cellGapPx)}px`
+
+const [nameCharacterPx, namePaddingPx] = [6.2, 10]
+
+/** Leaves out the middle of a name that is too long for its cell, because names often differ only in their end, such as a port. */
+export function nameWithin(name: string, widthPx: number): string {
+  const length = Math.max(9, Math.floor((widthPx - namePaddingPx) / nameCharacterPx))
+  if (name.length <= length) return name
+  const half = Math.floor(length / 2) - 1
+  return `${name.slice(0, half)}…${name.slice(-half)}`
+}
+
 const fontSizesPx = [64, 44, 32, 26, 20, 16, 14, 12]
 /** Shorter texts get no larger font, so that the numbers of neighbouring panels usually have the same size. */
 const lengthMin = 7

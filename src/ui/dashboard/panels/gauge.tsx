@@ -3,7 +3,7 @@ import type { FieldData } from '../../../../protocols/http/dashboards.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { ratios, visible } from '../colors.ts'
 import { shownValue, singlesOf, type Range } from '../fields.ts'
-import { cellsOf, useSize } from './cells.ts'
+import { cellsOf, nameWithin, stackedHeight, useSize } from './cells.ts'
 import { choiceOf, Linked } from './data-links.tsx'
 import styles from './panel-values.module.css'
 import { lengthOf, ValueText } from './value-text.tsx'
@@ -24,7 +24,11 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
       ),
     )
   const cell = cellsOf(size, singles.length, 1.1, { width: 72, height: 72 })
-  const style = { '--columns': String(cell.columns), '--cell': `${Math.floor(cell.height)}px` }
+  const style = {
+    '--columns': String(cell.columns),
+    '--cell': `${Math.floor(cell.height)}px`,
+    '--stacked': stackedHeight(singles.length, 3, 88),
+  }
   const painted = (color: string, otherwise: string): string => visible(color, colors.theme, ratios.area) || otherwise
   return (
     <>
@@ -53,7 +57,7 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
               </div>
               {(singles.length > 1 || panel.title === '') && (
                 <span class={styles.name} title={name.slice(0, 1000)}>
-                  {shortName.slice(0, 200)}
+                  {nameWithin(shortName, cell.width)}
                 </span>
               )}
             </div>

@@ -68,7 +68,7 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
               onClick={() => choose(index)}
             >
               <i style={{ background: color }} data-dashed={item.display.isDashed || undefined} />
-              <span>{item.name.slice(0, 300)}</span>
+              <span>{item.shortName.slice(0, 300)}</span>
             </Button>
             {item.display.links !== undefined && (
               <Linked

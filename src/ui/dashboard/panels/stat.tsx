@@ -4,7 +4,7 @@ import { Icon } from '../../design/icon.tsx'
 import { largest } from '../../graphs/extremes.ts'
 import { rangeOf, shownValue, singlesOf, type Single } from '../fields.ts'
 import { inkOn, ratios, visible } from '../colors.ts'
-import { cellsOf, fontSizeOf, useSize } from './cells.ts'
+import { cellsOf, fontSizeOf, nameWithin, stackedHeight, useSize } from './cells.ts'
 import { choiceOf, Linked } from './data-links.tsx'
 import styles from './panel-values.module.css'
 import type { PanelProps } from './props.ts'
@@ -43,7 +43,11 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
     ? { ...cell, width: cell.width / 2 }
     : { width: cell.width - (isFilled ? 8 : 0), height: cell.height - (showsName ? namePx : 0) }
   const fontPx = fontSizeOf(room, largest(stats.map(({ text }) => lengthOf(text))))
-  const style = { '--columns': String(cell.columns), '--cell': `${Math.floor(cell.height)}px` }
+  const style = {
+    '--columns': String(cell.columns),
+    '--cell': `${Math.floor(cell.height)}px`,
+    '--stacked': stackedHeight(stats.length, isList ? 1 : 3, isList ? 24 : 56),
+  }
   return (
     <>
       <div ref={place} class={styles.cells} style={style} tabIndex={stats.length > 1 ? 0 : undefined}>
@@ -61,7 +65,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
             >
               {showsName && (
                 <span class={styles.name} title={name.slice(0, 1000)}>
-                  {shortName.slice(0, 200)}
+                  {nameWithin(shortName, room.width)}
                 </span>
               )}
               <b style={{ fontSize: `${fontPx}px`, color: hasGround ? '' : ink }} title={text}>

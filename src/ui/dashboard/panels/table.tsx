@@ -3,7 +3,7 @@ import { ChevronDown, ChevronUp } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import { inkOn, ratios, visible, type Theme } from '../colors.ts'
 import { itemsOf, rangeOf, shownValue, type Item, type Range, type ShownValue } from '../fields.ts'
-import type { Frame } from '../frames.ts'
+import type { Field, Frame } from '../frames.ts'
 import { choiceOf, Linked, type LinkChoice, type Linking } from './data-links.tsx'
 import type { PanelProps } from './props.ts'
 import { reduced, type Cell } from '../reduce.ts'
@@ -29,7 +29,11 @@ function asTables(frames: readonly Frame[]): readonly Frame[] {
     const at = frame.fields[1]!.values.findLastIndex((value) => value !== null)
     return { ...frame, fields: frame.fields.map((field) => ({ ...field, values: [field.values.at(at) ?? null], legend: '' })) }
   })
-  return transformations['labelsToFields']!(newest, {})
+  // Columns that say nothing would push the values out of view
+  const isCurrent = frames.every(({ fields }) => fields[1]!.values.at(-1) !== null)
+  const isNeeded = ({ name, kind, values }: Field): boolean =>
+    (kind === 'time' ? !isCurrent : name !== '__name__') || values.some((value) => value !== values[0])
+  return transformations['labelsToFields']!(newest, {}).map((table) => ({ ...table, fields: table.fields.filter(isNeeded) }))
 }
 
 export default function TablePanel({ panel, answer, linking }: PanelProps) {
@@ -79,11 +83,12 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
     choiceOf(item, item.field.values[at], {
       cells: items.map(({ field, name }) => ({ name: field.legend === '' ? field.name : name, text: String(field.values[at] ?? '') })),
     })
+  const endsWithOnlyNumber = items.length > 1 && items.findIndex(({ field }) => field.kind === 'number') === items.length - 1
   return (
     <>
       {tables.length > 1 && <TableChoice tables={tables} chosen={chosen} choose={choose} />}
       <div class={styles.frame} tabIndex={0} role="group" aria-label={panel.title || 'Table'}>
-        <table class={tableStyles.table}>
+        <table class={tableStyles.table} data-pinned={endsWithOnlyNumber || undefined}>
           {!hidesHeader && (
             <thead>
               <tr>

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { cellsOf, fontSizeOf } from '../../../../src/ui/dashboard/panels/cells.ts'
+import { cellsOf, fontSizeOf, nameWithin } from '../../../../src/ui/dashboard/panels/cells.ts'
 
 it.each([
   ['one number fills its panel', 180, 30, 1, { columns: 1, width: 180, height: 30 }],
@@ -12,4 +12,8 @@ it.each([
 
 it('short numbers have one size, and only long texts are smaller', () => {
   expect([1, 4, 7, 12, 100].map((length) => fontSizeOf({ width: 180, height: 105 }, length))).toEqual([32, 32, 32, 20, 12])
+})
+
+it('keeps the end of a name that is too long for its cell', () => {
+  expect([120, 85].map((widthPx) => nameWithin('127.0.0.1:19091', widthPx))).toEqual(['127.0.0.1:19091', '127.0…19091'])
 })

@@ -35,7 +35,7 @@ it.each([
   [
     recipe('http_requests_total', 'ratio', 'job="a", code=~"5.."'),
     '(sum(rate(http_requests_total{job="a", code=~"5.."}[I])) or 0 * sum(rate(http_requests_total{job="a"}[I]))) / sum(rate(http_requests_total{job="a"}[I]))',
-    'HTTP request errors, share (a)',
+    'HTTP error rate (a)',
     'percentunit',
   ],
   [recipe('http_requests_total', 'increase'), 'sum(increase(http_requests_total[$__range]))', 'HTTP requests, increase', ''],

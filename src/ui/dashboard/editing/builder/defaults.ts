@@ -9,11 +9,10 @@ import { isOutcome, promqlOf, recipeOf, type Calculation, type Recipe } from './
 
 /** `http_request_duration_seconds` becomes "HTTP request duration". */
 function wordsOf({ name }: Metric): string {
-  const words = name
+  return name
     .replace(/(_(seconds|milliseconds|bytes))?(_total)?$/, '')
     .replace(/[_:.]+/g, ' ')
     .replace(/\b(api|cpu|dns|gc|grpc|http|io|jvm|sql|tcp|tls|udp)\b/g, (word) => word.toUpperCase())
-  return words.charAt(0).toUpperCase() + words.slice(1)
 }
 
 function filterText({ value, isEqual, isRegex }: Matcher): string {
@@ -23,7 +22,7 @@ function filterText({ value, isEqual, isRegex }: Matcher): string {
 
 const suffixes: Readonly<Partial<Record<Calculation, string>>> = {
   rate: ' per second',
-  ratio: ', share',
+  ratio: '',
   increase: ', increase',
   heatmap: '',
   value: '',
@@ -33,13 +32,22 @@ const suffixes: Readonly<Partial<Record<Calculation, string>>> = {
   observations: ', observations per second',
 }
 
+function subjectOf(words: string, calculation: Calculation, isErrors: boolean): string {
+  if (calculation === 'ratio') return isErrors ? `${words.replace(/\brequests$|s$/, '').trim()} error rate`.trim() : `share of ${words}`
+  return isErrors ? `${words.replace(/s$/, '')} errors` : words
+}
+
 export function titleOf({ metric, calculation, filters, by }: Recipe): string {
   const isErrors = (one: Matcher): boolean => isOutcome(one.name) && filterText(one) === '5xx'
   const words = wordsOf(metric)
-  const subject = filters.some(isErrors) ? `${words.replace(/s$/, '')} errors` : words
+  const subject = subjectOf(words, calculation, filters.some(isErrors))
+  // `queue_bytes` by `queue` is the size of each queue
+  const size = by.includes(words) && metric.name.endsWith('_bytes') ? ' size' : ''
+  const groups = by.filter((label) => label !== words)
   const others = filters.filter((one) => !isErrors(one)).map(filterText)
   const suffix = suffixes[calculation] ?? `, ${calculation}`
-  return subject + suffix + (by.length > 0 ? ` by ${by.join(', ')}` : '') + (others.length > 0 ? ` (${others.join('; ')})` : '')
+  const title = subject + size + suffix + (groups.length > 0 ? ` by ${groups.join(', ')}` : '')
+  return title.charAt(0).toUpperCase() + title.slice(1) + (others.length > 0 ? ` (${others.join('; ')})` : '')
 }
 
 export function unitFor({ metric: { name }, calculation }: Recipe): string {

@@ -18,7 +18,7 @@ export function Queries(props: Props) {
   const { draft, source } = props
   const { path, queries } = source
   return (
-    <Group title="Queries" summary={queries.map(({ ref }) => ref).join(', ')} isOpenAtFirst>
+    <Group title="Queries" summary={queries.map(({ ref }) => ref).join(', ')} isOpenAtFirst isWide>
       {queries.map((_, index) => (
         <Query key={`${index} of ${queries.length}`} {...props} index={index} />
       ))}

@@ -13,7 +13,7 @@ export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
   const { entries: steps, set, focusEvents } = useEntries(thresholds?.steps ?? [], isBusy, (next) => type({ thresholds: next }))
   const isPercentage = thresholds?.isPercentage === true
   const add = (): void => {
-    const base = steps.length === 0 ? [{ color: 'green', value: null }] : steps
+    const base = steps.every(({ color }, i) => i === 0 && color === 'text') ? [{ color: 'green', value: null }] : steps
     const step = unit === 'percentunit' && !isPercentage ? 0.1 : 10
     set([...base, { color: 'red', value: Number(((base.at(-1)!.value ?? 7 * step) + step).toPrecision(12)) }])
   }
