@@ -182,7 +182,7 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
       const { page, check, open } = visited
       const sheet = page.locator('[data-sheet]')
       const button = (name, on = page) => on.getByRole('button', { name, exact: true })
-      /** The sheet covers the page on purpose. Each of its groups is scrolled into view, and may lie outside of the sheet's box. */
+      /** The sheet covers the page on purpose. Each of its groups is opened and scrolled into view. */
       const checkSheet = async (state) => {
         await sheet.waitFor()
         await check(state, sheet)

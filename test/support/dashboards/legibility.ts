@@ -45,8 +45,9 @@ function findFaults(root) {
       // A line's box includes room for accents, which tight lines share
       const room = (bottom - top) * 0.15
       const box = { left, right, top: top + room, bottom: bottom - room }
+      let holder = root
       for (let outer = node.parentElement; outer !== null; outer = outer.parentElement) {
-        const { overflowX, overflowY, textOverflow, display, webkitLineClamp } = getComputedStyle(outer)
+        const { overflowX, overflowY, textOverflow, display, position, webkitLineClamp } = getComputedStyle(outer)
         const edge = outer.getBoundingClientRect()
         // Flex and grid containers ignore `text-overflow`
         const hasEllipsis = textOverflow === 'ellipsis' && !/flex|grid/.test(display)
@@ -61,15 +62,16 @@ function findFaults(root) {
           box[start] = Math.max(box[start], edge[start])
           box[end] = Math.min(box[end], edge[end])
         }
-        // The elements around a popover or dialog do not clip it
-        if (box.right <= box.left || box.bottom <= box.top || outer.matches(':popover-open, :modal')) break
+        // The elements around a popover, a dialog or a sheet neither clip nor contain it
+        if (position === 'fixed' && root.contains(outer)) holder = outer
+        if (box.right <= box.left || box.bottom <= box.top || position === 'fixed' || outer.matches(':popover-open, :modal')) break
       }
       // The cells of a row scroll out of view below its pinned last cell
       const pinned = node.parentElement.closest('tr')?.lastElementChild
       if (pinned && !pinned.contains(node) && getComputedStyle(pinned).right === '0px' && getComputedStyle(pinned).position === 'sticky')
         box.right = Math.min(box.right, pinned.getBoundingClientRect().left)
       if (box.right <= box.left || box.bottom <= box.top) continue
-      const frame = root.getBoundingClientRect()
+      const frame = holder.getBoundingClientRect()
       if (box.left < Math.max(0, frame.left) - tolerancePx || box.right > Math.min(innerWidth, frame.right) + tolerancePx)
         faults.add(`${text} sticks out`)
       pieces.push({ node, text, ...box })
