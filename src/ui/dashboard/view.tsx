@@ -7,6 +7,7 @@ import { Button, LinkButton } from '../design/button.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { go } from '../navigation/address.ts'
+import { useLater } from '../navigation/later.ts'
 import { Previous } from '../parts/load-boundary.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
 import { nowMs, whileVisible, useNow } from '../server/clock.ts'
@@ -23,9 +24,8 @@ import { followed } from './links.ts'
 import { loadFirstBodies } from './panels/body.tsx'
 import { linkAttributes } from './panels/data-links.tsx'
 import { sharedLink } from './share.ts'
-import { VariableControl } from './variables/control.tsx'
 import { dependentsOf, useVariables } from './variables/state.ts'
-import { readable, shownText, type Scope } from './variables/variables.ts'
+import { readable, shownText, type Held, type Scope } from './variables/variables.ts'
 
 type Props = Readonly<{
   dashboard: DashboardData
@@ -62,18 +62,15 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   }, [dashboard.title])
   const changed = useRef<ReadonlySet<string>>(new Set())
   const state = useVariables(dashboard, parameters, shown, `${from} ${to}`, changed)
+  // Loads while the options are requested
+  const Control = useLater(dashboard.variables.length > 0, async () => (await import('./variables/control.tsx')).VariableControl)
   const choose = (name: string, values: readonly string[]): void => {
     changed.current = dependentsOf(name, dashboard.variables)
     set({ [`var-${name}`]: values.length === 0 ? '' : values })
   }
   const time = new URLSearchParams({ from, to }).toString()
   const held = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
-  const chosen = held.filter((one) => one.chosen.length > 0)
-  const choices = chosen
-    .map((one) => `${one.variable.label || one.variable.name}: ${shownText(one)}`)
-    .join(', ')
-    .slice(0, 200)
-  const values = chosen.map(shownText).join(', ').slice(0, 200) || 'Options'
+  const { choices, values } = summaryOf(held)
   // the URL takes precedence over the file
   const isMarked = ({ name, isOn }: AnnotationData): boolean => (parameters.get(`mark-${name}`) ?? String(isOn)) === 'true'
   const marked = dashboard.annotations.filter(({ isHidden }) => !isHidden)
@@ -83,6 +80,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const hasVariables = held.length + marked.length + dashboard.links.length > 0
   const outage = useOutage()
   const link = (panel?: string): string => sharedLink(shown, state?.held ?? [], panel)
+  const menu = { dashboard, link, hasMarks, setMarks: (isOn: boolean) => set({ marks: isOn ? null : 'false' }) }
   const viewed = (mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''
   const zone = parameters.get('timezone') ?? ''
   return (
@@ -114,15 +112,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
             )}
             <div class={styles.actions}>
               {mode === '' && action}
-              {mode === '' && editor === undefined && (
-                <DashboardMenu
-                  dashboard={dashboard}
-                  link={link}
-                  hasMarks={hasMarks}
-                  setMarks={(isOn) => set({ marks: isOn ? null : 'false' })}
-                  enterKiosk={() => set({ kiosk: 'true' })}
-                />
-              )}
+              {mode === '' && editor === undefined && <DashboardMenu {...menu} enterKiosk={() => set({ kiosk: 'true' })} />}
               {mode !== '' && <Button kind="plain" icon={Minimize} label="Exit kiosk mode" onClick={leaveKiosk} />}
             </div>
           </div>
@@ -136,9 +126,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
       </div>
       {hasControls && hasVariables && (
         <div class={styles.variables} role="group" aria-label="Variables" data-open={showsVariables || undefined}>
-          {held.map((one) => (
-            <VariableControl key={one.variable.name} held={one} choose={(values) => choose(one.variable.name, values)} />
-          ))}
+          {held.map((one) => Control && <Control key={one.variable.name} held={one} choose={(to) => choose(one.variable.name, to)} />)}
           <div class={styles.options}>
             {state !== null && <Links dashboard={dashboard} scope={state.scope} time={time} />}
             {marked.map((one) => (
@@ -180,6 +168,16 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
       {mode === '' && <SwitchedOff feature="Editing dashboards" />}
     </>
   )
+}
+
+/** The chosen values of the variables as one line, with and without their names. */
+function summaryOf(held: readonly Held[]) {
+  const chosen = held.filter((one) => one.chosen.length > 0)
+  const line = (parts: readonly string[]): string => parts.join(', ').slice(0, 200)
+  return {
+    choices: line(chosen.map((one) => `${one.variable.label || one.variable.name}: ${shownText(one)}`)),
+    values: line(chosen.map(shownText)) || 'Options',
+  }
 }
 
 /** The range in milliseconds. A relative range moves on with each refresh. */

@@ -5,7 +5,6 @@ import type { DashboardData } from '../../../protocols/http/dashboards.ts'
 import { go, useAddress } from '../navigation/address.ts'
 import { callApi } from '../server/api.ts'
 import { nowMs } from '../server/clock.ts'
-import { valuesForLabels } from '../dashboard/variables/options.ts'
 import { Dashboard } from '../dashboard/view.tsx'
 import { editsDashboards, useFlags } from '../server/flags.ts'
 import { useLater } from '../navigation/later.ts'
@@ -60,7 +59,8 @@ function Opened({ dashboard, parameters, reload }: OpenedProps) {
         ({ data }) => data,
         () => [],
       )
-    void valuesForLabels(dashboard.variables, labels, labelValues).then((values) => {
+    void import('../dashboard/variables/options.ts').then(async ({ valuesForLabels }) => {
+      const values = await valuesForLabels(dashboard.variables, labels, labelValues)
       for (const [name, value] of values) next.set(`var-${name}`, value)
       if (!own.signal.aborted) go('dashboard', next, true)
     })

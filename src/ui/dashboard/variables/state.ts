@@ -6,7 +6,6 @@ import { callApi, gapsIn, isPassing, messageOf } from '../../server/api.ts'
 import { useGaps } from '../../server/load.ts'
 import type { Shown } from '../queries.ts'
 import { durationOf } from '../../time/times.ts'
-import { matchingOptions, optionsRequestOf } from './options.ts'
 import { chosenOf, inExpression, inOrder, inPattern, needsOf, withAuto, type Held, type Option, type Scope } from './variables.ts'
 
 export type VariableState = Readonly<{ scope: Scope; held: readonly Held[]; problems: readonly string[]; gaps: readonly string[] }>
@@ -98,6 +97,7 @@ async function optionsFor(
 ): Promise<readonly Option[]> {
   if (variable.kind === 'source') return ownSource
   if (variable.kind !== 'query') return variable.options
+  const { matchingOptions, optionsRequestOf } = await import('./options.ts')
   const query = inExpression(variable.query, scope)
   const request = optionsRequestOf(query, startMs, endMs)
   if (request === null) return []
