@@ -28,9 +28,6 @@ import { sharedLink } from './share.ts'
 import { dependentsOf, useVariables } from './variables/state.ts'
 import { readable, shownText, type Held, type Scope } from './variables/variables.ts'
 
-// Needed only when the values of the variables have arrived
-const VariableControl = later(async () => (await import('./variables/control.tsx')).VariableControl)
-
 type Props = Readonly<{
   dashboard: DashboardData
   parameters: URLSearchParams

@@ -1,6 +1,6 @@
 // A small web shop with customers, instrumented with promhive/client. It does real work, so its metrics are measured and not made up.
 import { pbkdf2 } from 'node:crypto'
-import { createServer, type Server } from 'node:http'
+import { createServer, type Server, type ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { Registry } from '../../../src/library/client.ts'
@@ -18,7 +18,7 @@ export class Shop {
     const duration = registry.histogram({ name: 'http_request_duration_seconds', help: 'Time to serve a request.' })
     const inFlight = registry.gauge({ name: 'http_requests_in_flight', help: 'Requests that are being served.' })
     const orders = registry.counter({ name: 'shop_orders', help: 'Orders that were paid.' })
-    this.#server = createServer(async ({ url = '/' }, response) => {
+    const respond = async (url: string, response: ServerResponse) => {
       if (url === '/metrics') return response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(await registry.text())
       inFlight.inc()
       const stop = duration.startTimer()
@@ -28,7 +28,8 @@ export class Shop {
       requests.inc({ route: routes.includes(url) ? url : 'other', code })
       if (url === '/checkout' && code === 200) orders.inc()
       return response.writeHead(code).end()
-    }).listen(port, '127.0.0.1')
+    }
+    this.#server = createServer(({ url = '/' }, response) => void respond(url, response)).listen(port, '127.0.0.1')
   }
 
   async #serve(route: string): Promise<number> {
