@@ -57,9 +57,9 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
       INCIDENT: (await data('promhive/incidents'))?.incidents[0].id,
       MACHINE: (await data('v1/query?query=max_over_time(node_load1[5s]) or node_load1')).result[0].metric.instance,
     }
-    const create = async (method, path, body, removal = path) => {
+    const create = async (method, path, body) => {
       await fetch(url + path, { method, headers: { 'If-None-Match': '*' }, body: JSON.stringify(body) })
-      ends.push(() => fetch(url + removal, { method: 'DELETE', headers: { 'If-Match': '*' } }))
+      ends.push(async () => fetch(url + path, { method: 'DELETE', headers: { 'If-Match': (await fetch(url + path)).headers.get('ETag') } }))
     }
     await create('POST', '/config/v1/rules/layout', { name: 'saved', rules: [{ record: 'one', expr: '1' }] })
     await create('PUT', '/api/promhive/dashboard/source?uid=layout', ownDashboard)
