@@ -394,24 +394,6 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await other.close()
   })
 
-  it.each([
-    ['targets', /^Actions for 127/, 'Scrape now'],
-    ['rules', /^Actions for the group/, 'Evaluate now'],
-  ])('pauses, resumes and runs one of the %s by its menu', async (path, menu, run) => {
-    await page.goto(`${server.url}/${path}`)
-    const choose = async (name: string): Promise<void> => {
-      const response = page.waitForResponse((one) => one.request().method() === 'POST' && one.url().includes(`promhive/${path}/`))
-      await page.getByRole('button', { name: menu }).first().click()
-      await page.getByRole('button', { name }).click()
-      expect((await response).ok()).toBe(true)
-    }
-    await choose('Pause for an hour')
-    await page.getByText('paused until').waitFor()
-    await choose('Resume')
-    await page.getByText('paused until').waitFor({ state: 'detached' })
-    await choose(run)
-  })
-
   it('says which rule dropped a target', async () => {
     await page.goto(`${server.url}/service-discovery?state=dropped`)
     await page.getByText('Why was it dropped?').click()
@@ -567,5 +549,24 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await more.click()
     await more.waitFor({ state: 'detached' })
     expect(await text()).toContain(other)
+  })
+
+  // Last, because a pause may resolve the alerts that other cases count
+  it.each([
+    ['targets', /^Actions for 127/, 'Scrape now'],
+    ['rules', /^Actions for the group/, 'Evaluate now'],
+  ])('pauses, resumes and runs one of the %s by its menu', async (path, menu, run) => {
+    await page.goto(`${server.url}/${path}`)
+    const choose = async (name: string): Promise<void> => {
+      const response = page.waitForResponse((one) => one.request().method() === 'POST' && one.url().includes(`promhive/${path}/`))
+      await page.getByRole('button', { name: menu }).first().click()
+      await page.getByRole('button', { name }).click()
+      expect((await response).ok()).toBe(true)
+    }
+    await choose('Pause for an hour')
+    await page.getByText('paused until').waitFor()
+    await choose('Resume')
+    await page.getByText('paused until').waitFor({ state: 'detached' })
+    await choose(run)
   })
 })
