@@ -535,7 +535,7 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await other.close()
   })
 
-  // the last one: every other page would have it, too
+  // Late, because every other page would have the label too
   it('shows a label of 64 KB', async () => {
     other = 'x'.repeat(64 << 10)
     await until('it was scraped', async () => (await server.value('count(hostile{a=~"x{9}.*"})')) === 1)
