@@ -183,10 +183,7 @@ describe.skipIf(work === undefined)('the manual (skipped unless run by npm run t
     ]) {
       await page.goto(received('/hook').find(({ title }) => title.includes(host)).title_link)
       await page.getByRole('heading', { name, level: 1 }).waitFor()
-      await page
-        .getByText(/^Firing for /)
-        .first()
-        .waitFor()
+      await page.getByText('Firing for').first().waitFor()
     }
     await page
       .getByRole('button', { name: /^Silence/ })
