@@ -76,6 +76,7 @@ export class ScrapeModel {
   }
 
   valueOf({ view, subject, at }: Pick<Fact, 'view' | 'subject' | 'at'>): Prediction {
+    if (view === 'stored exemplars' && !this.#newest.has(subject)) return ''
     const values = this.#facts.get(`${view} ${subject} ${at}`) ?? []
     return [unpredictable, someValue].find((one) => values.includes(one)) ?? values.join(' → ')
   }
@@ -258,7 +259,8 @@ export class ScrapeModel {
     const one = { text: `${value}${JSON.stringify(exemplar.labels)}`, value, timeMs, hasTime: exemplar.timeMs !== undefined }
     const newest = this.#newestExemplars.get(subject)
     if (newest?.text === one.text && (newest.timeMs === timeMs || (!newest.hasTime && !one.hasTime))) return
-    if (!this.#newest.has(subject) || timeMs < newest?.timeMs - this.#settings.windowMinutes * minute) return
+    // A shard creates a series before it decides on the first sample, so the exemplar of a refused first sample is kept too
+    if (timeMs < newest?.timeMs - this.#settings.windowMinutes * minute) return
     if (timeMs === newest?.timeMs && value < newest.value) return
     if (!(timeMs < newest?.timeMs)) this.#newestExemplars.set(subject, one)
     // Of two exemplars with the same time and value, the hashes of their labels decide
