@@ -48,7 +48,7 @@ export function resolveRange({ from, to }: TimeRange, nowMs: number): ResolvedRa
 const storageKey = 'promhive.range'
 
 /** Null until the user has chosen a range in this tab. */
-export function carriedRange(): TimeRange | null {
+function carriedRange(): TimeRange | null {
   try {
     const [from, to] = sessionStorage.getItem(storageKey)?.split('\n') ?? []
     return from === undefined || to === undefined ? null : { from, to }
@@ -59,7 +59,7 @@ export function carriedRange(): TimeRange | null {
 }
 
 /** @param range null: pages use their own defaults again. */
-export function carryRange(range: TimeRange | null): void {
+function carryRange(range: TimeRange | null): void {
   try {
     if (range === null) sessionStorage.removeItem(storageKey)
     else sessionStorage.setItem(storageKey, `${range.from}\n${range.to}`)
