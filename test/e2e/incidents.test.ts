@@ -54,6 +54,13 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
       '--storage.workers=1',
       ...flags,
     )
+    // The first evaluation records the alerts that the rule has kept, so the results would depend on whether it has run
+    const readyMs = Date.now()
+    const hasEvaluated = async () => {
+      const { data } = await (await fetch(`${server.url}/api/v1/rules`, { headers: bearer('admin') })).json()
+      return Date.parse(data.groups[0]?.lastEvaluation) > readyMs + 1_000
+    }
+    await until('the rule has been evaluated', hasEvaluated, waitMs, 250)
   }
   onTestFinished(async () => {
     await Promise.all([server?.stop('SIGKILL'), exporter.stop(), pager.stop()])
@@ -129,14 +136,20 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   expect(metrics).toContain('promhive_incidents_size_limit_bytes 2.097152e+06')
   expect(await record()).toEqual(before)
 
-  await server.stop()
-  rmSync(`${home.dataDirectory}/incidents`, { recursive: true })
-  await start(home)
   const timesOf = ({ id, startMs, firedMs, endMs, labels }) => ({ id, startMs, firedMs, endMs, labels })
-  const sampled = await record('shop')
-  expect(sampled.map(timesOf)).toEqual(before.filter(({ labels }) => labels.team === 'shop').map(timesOf))
-  expect(sampled.map(({ source }) => source)).toEqual(['samples', 'samples'])
-  expect((await request(`/${sampled[0].id}`, 'bank')).status).toBe(404)
+  const ofShop = before.filter(({ labels }) => labels.team === 'shop').map(timesOf)
+  const sourcesWithout = async (...folders: string[]) => {
+    await server.stop()
+    for (const folder of folders) rmSync(`${home.dataDirectory}/${folder}`, { recursive: true })
+    await start(home)
+    const incidents = await record('shop')
+    expect(incidents.map(timesOf)).toEqual(ofShop)
+    return incidents.map(({ source }) => source)
+  }
+  // The rule's own record still has its last resolved alert
+  expect(await sourcesWithout('incidents')).toEqual(['rule', 'samples'])
+  expect(await sourcesWithout('incidents', 'rule-state')).toEqual(['samples', 'samples'])
+  expect((await request(`/${ofShop[0].id}`, 'bank')).status).toBe(404)
 })
 
 it('warns of alerts that only the bucket has', { timeout: 120_000 }, async () => {
