@@ -1,5 +1,5 @@
 // The overview and Explore in a real browser, for samples with known values. SCREENSHOTS=‹directory› saves pictures.
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { eventually, expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
 import { missingPrograms, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
@@ -44,6 +44,11 @@ function samplesOf(nowMs) {
       ['probe_duration_seconds', {}, (minutes) => (minutes < -30 ? 2 : 0.125)],
     ]),
   ]
+}
+
+async function write(server, series) {
+  const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' }
+  expect((await fetch(`${server.url}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(series)) })).status).toBe(204)
 }
 
 describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
@@ -92,9 +97,7 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
   })
 
   it('shows current values, earlier ones in sparklines, and what has changed', async () => {
-    const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' }
-    const body = compressed(encodeV1(samplesOf(Date.now())))
-    expect((await fetch(`${server.url}/api/v1/write`, { method: 'POST', headers, body })).status).toBe(204)
+    await write(server, samplesOf(Date.now()))
     await until('the alert', async () => (await server.api('query', { query: 'ALERTS' })).result.length === 1)
     await page.goto(`${server.url}/overview`)
     await eventually(headline).toBe('1 alert firing, 1 target down')
@@ -168,5 +171,26 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await page.getByRole('link', { name: 'Overview' }).click()
     await page.getByText('No changes in this time range').waitFor()
     expect([await picker.innerText(), await headline()]).toEqual([chosen, '1 alert firing, 1 target down'])
+  })
+
+  it('does not count sites and targets without a result as up', async () => {
+    const scrape = { job_name: 'rare', scrape_interval: '1000d', static_configs: [{ targets: [new URL(server.url).host] }] }
+    const otherHome = new ServerHome({
+      config: JSON.stringify({ scrape_configs: [scrape] }),
+      flags: ['--storage.workers=1', '--web.enable-remote-write-receiver'],
+    })
+    const other = await otherHome.start()
+    onTestFinished(() => other.stop('SIGKILL').then(() => otherHome.remove()))
+    const probed = async (instance, agoMs) => {
+      await write(other, [{ labels: Object.entries({ __name__: 'probe_success', instance }), samples: [[1, Date.now() - agoMs]] }])
+      await page.goto(`${other.url}/overview`)
+    }
+    const tiles = () => texts(region('Summary').getByRole('link', { name: /(Targets|Sites) down/ }))
+    await until('the target', async () => (await other.api('targets')).activeTargets.length === 1)
+    await probed('blog.example.org', 600_000)
+    await eventually(tiles).toEqual(['Targets down ? (1 not scraped yet)', 'Sites down ? (1 without data)'])
+    await probed('shop.example.org', 0)
+    await eventually(tiles).toEqual(['Targets down ? (1 not scraped yet)', 'Sites down 0 of 1 (+1 without data)'])
+    await screenshot(page, 'overview-unchecked')
   })
 })

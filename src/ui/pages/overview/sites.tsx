@@ -42,7 +42,7 @@ function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]
 }
 
 export function useSites(isWanted = true) {
-  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>(isWanted ? 'api/v1/query' : '', { query }, 15_000)
+  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>(isWanted ? 'api/v1/query' : '', { query }, 10_000)
   const all = useMemo(() => {
     const probes = Map.groupBy(loaded.answer?.data.result ?? [], ({ metric }) => selectorOf(metric))
     const rank = ({ state }: Site): number => Object.keys(levels).indexOf(state)

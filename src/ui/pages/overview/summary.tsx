@@ -70,8 +70,7 @@ export function Summary(props: Props) {
         <Tile
           title="Targets down"
           link={targetsLink(health.targets.down, targets)}
-          count={health.targets.down}
-          note={`of ${countText(health.targets.total)}`}
+          {...downAmong(health.targets, health.targets.unknown, 'not scraped yet')}
           level="bad"
           source={targets}
           points={sumOf(trends('down'))}
@@ -81,8 +80,7 @@ export function Summary(props: Props) {
           <Tile
             title="Sites down"
             link={health.sites.down > 0 ? 'targets?health=down' : 'dashboard?uid=promhive-sites'}
-            count={health.sites.down}
-            note={`of ${countText(health.sites.total)}${health.sites.missing > 0 ? ` (${countText(health.sites.missing)} without data)` : ''}`}
+            {...downAmong(health.sites, health.sites.missing, 'without data')}
             level="bad"
             source={sites.loaded}
             points={sumOf(trends('sites'))}
@@ -95,6 +93,14 @@ export function Summary(props: Props) {
       </div>
     </section>
   )
+}
+
+/** Leaves unchecked targets or sites out of the total, because "0 of 2" would say that both are up. */
+function downAmong(all: Readonly<{ down: number; total: number }>, unchecked: number, reason: string): Pick<TileProps, 'count' | 'note'> {
+  const checked = Math.max(all.down, all.total - unchecked)
+  if (unchecked === 0) return { count: all.down, note: `of ${countText(checked)}` }
+  const rest = `${countText(unchecked)} ${reason}`
+  return checked === 0 ? { count: null, note: `(${rest})` } : { count: all.down, note: `of ${countText(checked)} (+${rest})` }
 }
 
 const totalOf = ({ answer }: LoadedApi<SeriesData>, name: string): number =>
@@ -139,7 +145,8 @@ function sumOf(all: readonly WireSeries[]): readonly Point[] {
 type TileProps = Readonly<{
   title: string
   link: string
-  count: number
+  /** Null if unknown. */
+  count: number | null
   note?: string
   /** Of a count above zero. */
   level?: StateKind
@@ -149,14 +156,15 @@ type TileProps = Readonly<{
 }>
 
 function Tile({ title, link, count, note, level, source, points, range }: TileProps) {
-  const state = count > 0 ? level : undefined
+  const isPositive = count !== null && count > 0
+  const state = isPositive ? level : undefined
   // A zero is good news, which needs reliable data
-  const isKnown = count > 0 || isReliable(source)
+  const isKnown = isPositive || isReliable(source)
   return (
     <a class={styles.tile} href={link} data-state={state} data-stale={(source.state === 'outdated' && source.problem !== '') || undefined}>
       <span>{title}</span>
       <span>
-        <b>{isKnown ? countText(count) : source.state === 'loading' ? '–' : '?'}</b> {isKnown && note}
+        <b>{isKnown && count !== null ? countText(count) : source.state === 'loading' ? '–' : '?'}</b> {isKnown && note}
       </span>
       <Sparkline class={styles.trend} points={points} range={range} high={2} level={state} text={countText} isInLink />
     </a>
