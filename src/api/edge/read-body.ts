@@ -22,9 +22,10 @@ const nothing = (): void => {}
  * A single chunk is returned without a copy; several are copied once, into a reusable buffer. Rejects if the client disconnects,
  * and with MemoryRefusal. Memory is reserved as the body arrives, so that a client cannot take it by only announcing a large body.
  */
-export async function readBody({ raw, memory }: BodySource, bytesMax: number): Promise<Body | null> {
+export async function readBody(source: BodySource, bytesMax: number): Promise<Body | null> {
+  const { raw, memory } = source
   const announced = Number(raw.headers['content-length'] ?? NaN)
-  const dropRest = (): void => void raw.on('data', (chunk: Buffer) => memory.discard(chunk.length))
+  const dropRest = (): void => void raw.on('data', (chunk: Buffer) => dropChunk(chunk, source))
   if (announced > bytesMax) return null
   if (announced > 0) memory.expect(announced)
   if (raw.aborted) throw clientGone(0)
@@ -46,7 +47,7 @@ export async function readBody({ raw, memory }: BodySource, bytesMax: number): P
       }
       try {
         // A buffer of unknown size grows by doubling
-        memory.reserve(announced > 0 ? chunk.length : 2 * chunk.length)
+        memory.reserveBody(announced > 0 ? chunk.length : 2 * chunk.length)
       } catch (refusal) {
         dropRest()
         return fail(refusal)
@@ -66,8 +67,7 @@ export async function readBody({ raw, memory }: BodySource, bytesMax: number): P
         buffer.set(chunk, length)
       }
       length += chunk.length
-      // A chunk that has been copied takes its memory a second time, until the next collection
-      if (length > smallBytesMax) memory.discard(chunk.length)
+      if (chunk !== first && (announced > smallBytesMax || length > smallBytesMax)) dropChunk(chunk, source)
     }
     const onEnd = (): void => {
       // Node also ends an HTTP/2 request whose stream is reset with NO_ERROR in the middle of the body.
@@ -84,6 +84,15 @@ export async function readBody({ raw, memory }: BodySource, bytesMax: number): P
     }
     raw.on('data', onData).on('end', onEnd).on('error', onAbort).on('close', onAbort)
   })
+}
+
+/**
+ * Frees a chunk of a large body at once, because the allocator would keep the memory of all chunks that wait for a collection.
+ * Chunks of HTTP/2 are views of their session's buffer, so they have to wait.
+ */
+function dropChunk(chunk: Buffer, { raw, memory }: BodySource): void {
+  if (raw.httpVersionMajor === 1 && chunk.length === chunk.buffer.byteLength) freeColumn(chunk)
+  else memory.discard(chunk.length)
 }
 
 const clientGone = (bytes: number): PromhiveError =>

@@ -8,6 +8,8 @@ import { plainError, type ApiResponse } from './envelope.ts'
 /** Requests up to this size may exceed the limit by a quarter, so that large ones cannot keep alerts or queries out. */
 export const smallBytesMax = 1 << 20
 const smallShare = 1.25
+/** Parsing takes several times a body's size. Bodies that filled the pool would all be refused then, after taking the memory. */
+const otherBodiesShare = 1 / 4
 
 /** Has the same status on all routes: 413 if the request can never fit, 503 if others have the memory. */
 export class MemoryRefusal extends PromhiveError {
@@ -21,6 +23,8 @@ export class MemoryRefusal extends PromhiveError {
 export class RequestPool {
   readonly bytesMax: number
   reservedBytes = 0
+  /** The part of `reservedBytes` that is for bodies as they were sent. */
+  bodyBytes = 0
   readonly #collect: (() => void) | undefined
   #garbageBytes = 0
 
@@ -45,10 +49,14 @@ export class RequestPool {
   }
 }
 
+const busy = ({ bytesMax }: RequestPool): MemoryRefusal =>
+  new MemoryRefusal('UNAVAILABLE', `cannot accept the request now: ${memoryExcess('all running requests', bytesMax)}`)
+
 /** The reservation of one request. The edge releases it when the handler has ended. */
 export class RequestMemory {
   #pool: RequestPool
   #bytes = 0
+  #bodyBytes = 0
   /** Counts a chunk of the body that is no longer needed. The rest of a refused body arrives after the release. */
   readonly discard: (bytes: number) => void
 
@@ -73,10 +81,19 @@ export class RequestMemory {
   reserve(bytes: number): void {
     this.expect(bytes)
     const pool = this.#pool
-    if (pool.reservedBytes + bytes > pool.bytesMax * (this.#bytes + bytes <= smallBytesMax ? smallShare : 1))
-      throw new MemoryRefusal('UNAVAILABLE', `cannot accept the request now: ${memoryExcess('all running requests', pool.bytesMax)}`)
+    if (pool.reservedBytes + bytes > pool.bytesMax * (this.#bytes + bytes <= smallBytesMax ? smallShare : 1)) throw busy(pool)
     this.#bytes += bytes
     pool.reservedBytes += bytes
+  }
+
+  /** To be called for each chunk of the body. Throws MemoryRefusal. */
+  reserveBody(bytes: number): void {
+    const pool = this.#pool
+    const isLarge = this.#bodyBytes + bytes > smallBytesMax
+    if (isLarge && pool.bodyBytes - this.#bodyBytes > pool.bytesMax * otherBodiesShare) throw busy(pool)
+    this.reserve(bytes)
+    this.#bodyBytes += bytes
+    pool.bodyBytes += bytes
   }
 
   /** To be called before a text is parsed. Throws MemoryRefusal. */
@@ -86,8 +103,9 @@ export class RequestMemory {
 
   /** A handler that has outlived its timeout may still reserve, and nobody would release that. So it no longer counts for the others. */
   release(): void {
+    this.#pool.bodyBytes -= this.#bodyBytes
     this.#pool.release(this.#bytes)
     this.#pool = new RequestPool(this.#pool.bytesMax)
-    this.#bytes = 0
+    this.#bytes = this.#bodyBytes = 0
   }
 }

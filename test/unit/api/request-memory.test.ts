@@ -71,6 +71,17 @@ it('refuses for good what can never fit, and for now what others have left no ro
   expect(await server.post(8 * mib)).toEqual([200, null])
 })
 
+it.each([
+  [2 * mib, 200],
+  [2 * mib + 1, 503],
+])('leaves room for parsing: beside bodies of %i bytes, a large one gets %i', async (otherBytes, status) => {
+  await using server = await start()
+  const stalled = await server.begin(otherBytes)
+  expect([(await server.post(mib + 1))[0], (await server.post(mib))[0]]).toEqual([status, 200])
+  await stalled.abort()
+  expect(await server.post(mib + 1)).toEqual([200, null])
+})
+
 it('gives no memory to a body that is only announced', async () => {
   await using server = await start()
   const stalled = await server.begin(1)
@@ -114,4 +125,15 @@ it.each([
   await finished(raw)
   expect(outcome.code ?? outcome.bytes.length).toBe(reservedByOthers > 0 ? 'UNAVAILABLE' : 6 * mib)
   expect(collect).toHaveBeenCalledTimes(1)
+})
+
+it.each([
+  [1, 1],
+  [2, 32],
+])('reads a large body of HTTP/%i whole, and leaves %i of its chunks to the collector', async (httpVersionMajor, left) => {
+  const chunks = Array.from({ length: 32 }, (_, i) => Buffer.alloc(64 << 10, i))
+  const whole = Buffer.concat(chunks)
+  const raw = Object.assign(Readable.from(chunks), { httpVersionMajor, headers: { 'content-length': String(whole.length) } })
+  const { bytes } = await readBody({ raw, memory: new RequestMemory() }, 64 * mib)
+  expect([whole.equals(bytes), chunks.filter(({ buffer }) => !buffer.detached).length]).toEqual([true, left])
 })
