@@ -1,6 +1,7 @@
 // MessagePack for records, snapshots and messages between nodes. Nothing else uses msgpackr, because it writes −0 as the integer 0, and
 // PromQL tells them apart, for example in the sum of a histogram. Here −0 is written as an ordinary float, which every decoder reads.
 import { addExtension, Packr } from 'msgpackr/pack'
+import { freeColumn } from '../src/base/short-lived-columns.ts'
 
 export type Msgpack = Readonly<{ pack(value: unknown): Uint8Array; unpack(bytes: Uint8Array): unknown }>
 
@@ -19,6 +20,11 @@ export function msgpackCodec(sharesObjects = false): Msgpack {
     },
     unpack: (bytes) => codec.unpack(bytes) as unknown,
   }
+}
+
+/** Frees a large result of `pack` at once, unless earlier results share its buffer. The result must not be used afterwards. */
+export function freePacked(bytes: Uint8Array): void {
+  if (bytes.length > keptBytesMax && bytes.byteOffset === 0) freeColumn(bytes)
 }
 
 class NegativeZero {

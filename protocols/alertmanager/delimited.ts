@@ -27,5 +27,15 @@ export function splitDelimited(bytes: Uint8Array, each: (message: Delimited) => 
   return start
 }
 
-/** Copies a message, preceded by its length, into new memory. */
-export const encodeDelimited = (message: Uint8Array): Uint8Array => new Uint8Array(new protobuf.Writer().bytes(message).finish(true))
+/** Copies the parts of one message, preceded by its length, into new memory. */
+export function encodeDelimited(...parts: readonly Uint8Array[]): Uint8Array {
+  const length = parts.reduce((sum, part) => sum + part.length, 0)
+  const prefix = new protobuf.Writer().uint32(length).finish(true)
+  const whole = new Uint8Array(prefix.length + length)
+  let at = 0
+  for (const part of [prefix, ...parts]) {
+    whole.set(part, at)
+    at += part.length
+  }
+  return whole
+}

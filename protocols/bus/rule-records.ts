@@ -93,7 +93,7 @@ export function encodeEntry(entry: StateEntry): Uint8Array {
   const packed = codec.pack(entry)
   const checksum = Buffer.alloc(checksumBytes)
   checksum.writeUInt32LE(crc32c(packed))
-  return encodeDelimited(Buffer.concat([checksum, packed]))
+  return encodeDelimited(checksum, packed)
 }
 
 /** @param message without its length. Throws if it is damaged. */

@@ -8,6 +8,7 @@
 // Alerting does not depend on the disk. After a failed write, changes are applied in memory only,
 // and a rewrite is retried until one succeeds.
 import { splitDelimited, type Delimited } from '../../protocols/alertmanager/delimited.ts'
+import { byteBatches } from '../base/memory/byte-batches.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Timer } from '../ports/clock.ts'
 import { directoryOf, makeDurableDirectory, replaceFile, type Disk, type DiskFile } from '../ports/disk.ts'
@@ -16,6 +17,8 @@ import type { StateOptions } from './state-options.ts'
 /** The file is rewritten when it has grown to this many times its size after the last rewrite. */
 const growthMax = 4
 const smallBytes = 4 << 20
+/** A rewrite holds about this much of the file in memory. */
+const batchBytes = 4 << 20
 const retryMs = 5_000
 
 type Waiting = Readonly<{ bytes: Uint8Array; done: (isDurable: boolean) => void }>
@@ -26,7 +29,7 @@ export class StateFile {
   readonly #disk: Disk
   readonly #path: string
   readonly #read: (message: Delimited) => void
-  readonly #all: () => readonly Uint8Array[]
+  readonly #all: () => Iterable<Uint8Array>
   /** Null until the file has been both read and opened for writing. A file that was never read must not be replaced. */
   #file: DiskFile | null = null
   #end = 0
@@ -43,9 +46,10 @@ export class StateFile {
    * Reads the file, or creates it. Does not throw if the disk fails.
    * @param read throws if a message is invalid; this message and all later ones are then saved in a separate file.
    *   May be called again with the same message
-   * @param all returns all entries as messages with their lengths, for `compact`
+   * @param all returns all entries as messages with their lengths, for `compact`. They are taken while the file is written, so a
+   *   lazy iterator must have its own list of the entries
    */
-  constructor(dependencies: Dependencies, read: (message: Delimited) => void, all: () => readonly Uint8Array[]) {
+  constructor(dependencies: Dependencies, read: (message: Delimited) => void, all: () => Iterable<Uint8Array>) {
     this.#dependencies = dependencies
     this.#disk = dependencies.disk
     this.#path = dependencies.path
@@ -211,8 +215,12 @@ export class StateFile {
     const draft = `${path}.new`
     makeDurableDirectory(disk, directoryOf(path))
     const file = disk.open(draft, 'create')
+    let end = 0
     try {
-      await file.writeSynced(parts, 0)
+      for (const batch of byteBatches(parts, batchBytes)) {
+        await file.writeSynced(batch, end)
+        end += sizeOf(batch)
+      }
       await file.sync()
       disk.rename(draft, path)
     } catch (thrown) {
@@ -222,7 +230,7 @@ export class StateFile {
       throw thrown
     }
     this.#file = file
-    this.#end = this.#compactedBytes = sizeOf(parts)
+    this.#end = this.#compactedBytes = end
     try {
       // a crash may bring the old file back until the new name is synced, so nothing is durable before
       disk.syncDirectory(directoryOf(path))

@@ -2,6 +2,7 @@
 // ones. Unlike the other state files, it is never in memory as a whole.
 // Methods throw as the disk does. Only `read` may be called while another one runs.
 import { frameBytesMax, framesIn } from '../../protocols/bus/incident-records.ts'
+import { byteBatches } from '../base/memory/byte-batches.ts'
 import type { Steps } from '../base/steps.ts'
 import { directoryOf, makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
 
@@ -71,7 +72,8 @@ export class IncidentFile {
     const file = this.#disk.open(draft, 'create')
     let end = 0
     try {
-      for (const batch of batchesOf(frames)) {
+      for (const parts of byteBatches(frames, batchBytes)) {
+        const batch = Buffer.concat(parts)
         await file.writeSynced([batch], end)
         end += batch.length
       }
@@ -94,16 +96,4 @@ export class IncidentFile {
   close(): void {
     this.#file?.close()
   }
-}
-
-function* batchesOf(frames: Iterable<Uint8Array>): Generator<Uint8Array> {
-  const batch: Uint8Array[] = []
-  let bytes = 0
-  for (const frame of frames) {
-    batch.push(frame)
-    if ((bytes += frame.length) < batchBytes) continue
-    yield Buffer.concat(batch.splice(0))
-    bytes = 0
-  }
-  if (batch.length > 0) yield Buffer.concat(batch)
 }

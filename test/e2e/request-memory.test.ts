@@ -124,6 +124,14 @@ it.each([
   expect(server.growthMib()).toBeLessThan(growthMibMax)
 })
 
+it('large alerts are refused before they outgrow the limit', async () => {
+  await using server = await start('256MiB')
+  const statuses = []
+  for (let i = 0; i < 6; i++) statuses.push((await server.send('alert with a text', 4_000_000)).slice(0, 3))
+  expect(statuses.join()).toBe('200,200,200,200,400,400')
+  expect(server.growthMib()).toBeLessThan(growthMibMax)
+})
+
 it('without a limit, such requests are served', async () => {
   await using server = await start('off')
   for (const name of ['push of series', 'silence with repetitions', 'query of numbers', 'dashboard of empty panels'])

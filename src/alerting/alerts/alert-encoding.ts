@@ -1,6 +1,6 @@
 // An alert in the file `alerts` and in messages between nodes: its length as a varint, a CRC-32C, and its fields as MessagePack.
 import { encodeDelimited } from '../../../protocols/alertmanager/delimited.ts'
-import { msgpackCodec } from '../../../protocols/msgpack.ts'
+import { freePacked, msgpackCodec } from '../../../protocols/msgpack.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { Alert, AlertIdentity } from './alert.ts'
@@ -14,8 +14,14 @@ export function encodeAlert({ identity, ...fields }: Alert): Uint8Array {
   const body = codec.pack({ ...fields, labels: identity.labels } satisfies Encoded)
   const checksum = Buffer.alloc(checksumBytes)
   checksum.writeUInt32LE(crc32c(body))
-  return encodeDelimited(Buffer.concat([checksum, body]))
+  const whole = encodeDelimited(checksum, body)
+  freePacked(body)
+  return whole
 }
+
+/** A single alert, which may be as large as a request, is not copied again. */
+export const encodeAlerts = (alerts: readonly Alert[]): Uint8Array =>
+  alerts.length === 1 ? encodeAlert(alerts[0]!) : Buffer.concat(alerts.map(encodeAlert))
 
 /** @param message without its length. Throws if it is damaged. */
 export function decodeAlert(message: Uint8Array, identityOf: (labels: Labels) => AlertIdentity): Alert {

@@ -21,11 +21,17 @@ const rareAlertsMax = 100
 /** While the memory is full, resolved alerts are swept at most this often. */
 const sweepEveryMs = 10_000
 
+/** V8 takes two bytes for every character of a string if any of them is outside of Latin-1. */
+const textBytes = (text: string): number => (/[\u0100-\uffff]/.test(text) ? 2 : 1) * text.length
+
 /** The texts of an alert, and what the store, its groups and their timers keep for it. */
 function bytesOf({ identity, annotations, generatorUrl }: Alert): number {
   // The fixed part includes the strings of 16 labels
   const fixedBytes = 1_024 + 32 * Math.max(32, identity.labels.length)
-  return annotations.reduce((bytes, text) => bytes + 32 + text.length, fixedBytes + 2 * identity.key.length + generatorUrl.length)
+  return annotations.reduce(
+    (bytes, text) => bytes + 32 + textBytes(text),
+    fixedBytes + 2 * textBytes(identity.key) + textBytes(generatorUrl),
+  )
 }
 
 /** Most updates only repeat an alert, so unchanged annotations and links are shared with its previous version. */

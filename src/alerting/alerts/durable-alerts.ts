@@ -9,7 +9,7 @@ import type { Labels } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
 import { StateFile } from '../state-file.ts'
 import type { GossipedState, StateOptions } from '../state-options.ts'
-import { decodeAlert, encodeAlert } from './alert-encoding.ts'
+import { decodeAlert, encodeAlert, encodeAlerts } from './alert-encoding.ts'
 import type { AlertStore } from './alert-store.ts'
 import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
 import { afterClockStep, postedGraceMsMax, stepMsMin } from './clock-steps.ts'
@@ -62,7 +62,7 @@ export class DurableAlerts implements GossipedState {
       ({ message }) => {
         if (this.#isFileValid) this.#collect(message, this.#loaded)
       },
-      () => [...this.#loaded.values(), ...holder.retained()].map(encodeAlert),
+      () => [...this.#loaded.values(), ...holder.retained()].values().map(encodeAlert),
     )
     this.#routeLoaded()
   }
@@ -75,7 +75,7 @@ export class DurableAlerts implements GossipedState {
   /** Saves and shares new versions. Resolves when they are durable, or the disk has failed. */
   async save(alerts: readonly Alert[]): Promise<void> {
     if (alerts.length === 0) return
-    const bytes = Buffer.concat(alerts.map(encodeAlert))
+    const bytes = encodeAlerts(alerts)
     this.broadcast(bytes)
     this.#onSave?.(alerts)
     await this.#file.append(bytes)
@@ -83,7 +83,7 @@ export class DurableAlerts implements GossipedState {
 
   /** A rule whose labels keep changing leaves very many resolved alerts, so routine exchanges omit the old ones. */
   encode(sinceMs = -Infinity): Uint8Array {
-    return Buffer.concat([...this.#holder.store.all()].filter((alert) => versionOf(alert) >= sinceMs).map(encodeAlert))
+    return encodeAlerts([...this.#holder.store.all()].filter((alert) => versionOf(alert) >= sinceMs))
   }
 
   merge(data: Uint8Array): void {
@@ -93,7 +93,7 @@ export class DurableAlerts implements GossipedState {
     const sweptMs = this.#sweepUntilMs()
     const isSwept = (alert: Alert): boolean => hasEnded(alert) && maySweep(alert, sweptMs) && !this.#holder.store.get(alert.identity)
     const stored = this.#adopt([...received.values()].filter((alert) => !isSwept(alert)))
-    if (stored.length > 0) void this.#file.append(Buffer.concat(stored.map(encodeAlert)))
+    if (stored.length > 0) void this.#file.append(encodeAlerts(stored))
   }
 
   #collect(message: Uint8Array, newest: Map<string, Alert>): void {

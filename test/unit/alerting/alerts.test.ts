@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest'
+import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { decodeAlert, encodeAlerts } from '../../../src/alerting/alerts/alert-encoding.ts'
 import { AlertStore } from '../../../src/alerting/alerts/alert-store.ts'
 import { AlertIdentity, compareAlerts, mergeAlert, type Alert } from '../../../src/alerting/alerts/alert.ts'
 import { checkAlert, completeAlert } from '../../../src/alerting/alerts/posted-alert.ts'
@@ -88,6 +90,23 @@ it('when their memory is full, alerts of a common name are refused first, and kn
   // Resolved alerts make room before their regular sweep
   expect(put('Runaway', 'late', 30, 11)).toHaveProperty('identity')
   expect(store.size).toBe(2)
+})
+
+it.each([
+  ['ä', 10],
+  ['€', 5],
+])('a text with %s counts as much as it takes in memory', (character, count) => {
+  const store = new AlertStore({ perNameMax: 0, bytesMax: 1 << 20 })
+  const annotations = ['summary', 'x'.repeat(100_000) + character]
+  for (let n = 0; n < 20; n++) store.put(alert(0, 10, { identity: store.identityOf(['n', `${n}`]), annotations }), 0)
+  expect(store.size).toBe(count)
+})
+
+it('alerts of any size are encoded without harm to each other', () => {
+  const alerts = [10, 900_000, 1_100_000, 10, 4_000_000, 1_100_000, 10].map((n) => alert(0, 10, { annotations: ['a', '€'.padEnd(n)] }))
+  const decoded = []
+  splitDelimited(encodeAlerts(alerts), ({ message }) => decoded.push(decodeAlert(message, (labels) => new AlertIdentity(labels))))
+  expect(decoded.map(({ annotations }) => annotations)).toEqual(alerts.map(({ annotations }) => annotations))
 })
 
 it('are told by job, by instance, then by their labels', () => {

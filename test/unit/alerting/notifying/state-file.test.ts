@@ -200,3 +200,21 @@ describe('a start', () => {
     expect(stateOn(disk).errors).toBe(errors)
   })
 })
+
+it('a rewrite takes large entries as it writes them, and keeps what is appended meanwhile', async () => {
+  const disk = newDisk()
+  const writtenMib = []
+  let appended = Promise.resolve(false)
+  function* all() {
+    for (let entry = 1; entry <= 5; entry++) {
+      writtenMib.push(Math.floor(disk.stat(`${path}.new`).sizeBytes / mebibyte))
+      if (entry === 3) appended = file.append(bytesOf(6))
+      yield encodeDelimited(new Uint8Array(2 * mebibyte).fill(entry))
+    }
+  }
+  const file = new StateFile({ clock: simulatedClock(0, promisesOnly()), logger: silentLogger, disk, path }, () => {}, all)
+  await file.compact()
+  expect([writtenMib, await appended]).toEqual([[0, 0, 4, 4, 8], true])
+  disk.crash()
+  expect([...stateOn(disk).entries]).toEqual([1, 2, 3, 4, 5, 6])
+})
