@@ -52,5 +52,9 @@ export async function screenshot(page, name, options = {}) {
 /** Waits until all panels in view have their data. */
 export async function panelsSettled(page) {
   await page.locator('[data-panel]').first().waitFor()
+  // A panel is not busy until it has noticed that it is in view, which takes a few frames
+  const countInView = (panels) =>
+    panels.map((one) => one.getBoundingClientRect()).filter(({ top, bottom }) => bottom > 0 && top < innerHeight).length
+  await eventually(() => page.locator('[data-panel][data-away]').evaluateAll(countInView)).toBe(0)
   await page.locator('[data-panel][aria-busy="true"], [data-panel] .late:not(:empty)').first().waitFor({ state: 'detached' })
 }
