@@ -13,6 +13,9 @@ export async function expectLegibleTooltip(graph, tooltip, xShare = 0.5) {
   await area.scrollIntoViewIfNeeded()
   const { x, y, width, height } = await area.boundingBox()
   const page = graph.page()
+  // The tooltip's code may arrive after the graph
+  await page.mouse.move(x + width * xShare, y + height / 2)
+  await tooltip.waitFor()
   for (let down = 2; ; down += 12) {
     expect(down, 'no line is under the pointer').toBeLessThan(height)
     await page.mouse.move(x + width * xShare, y + down)
