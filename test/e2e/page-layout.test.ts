@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { pagesOfAlertmanager, pagesOfPrometheus } from '../../protocols/http/pages.ts'
-import { expectAccessible, screenshot, startBrowser } from '../support/browser.ts'
+import { expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
 import { textFaults } from '../support/dashboards/legibility.ts'
 import { siteMissing, startSmallSite } from '../support/dashboards/small-site.ts'
 import { isLong } from '../support/long-tests.ts'
@@ -55,7 +55,8 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
       RANGE: SITE === undefined ? '1m' : '1h',
       ALERT: new URLSearchParams((await data('v1/alerts')).alerts[0]?.labels).toString(),
       INCIDENT: (await data('promhive/incidents'))?.incidents[0].id,
-      MACHINE: (await data('v1/query?query=max_over_time(node_load1[5s]) or node_load1')).result[0].metric.instance,
+      // The second machine has recent samples too, but it has been stopped
+      MACHINE: site.machines?.[0] ?? (await data('v1/query?query=node_load1')).result[0].metric.instance,
     }
     const create = async (method, path, body) => {
       await fetch(url + path, { method, headers: { 'If-None-Match': '*' }, body: JSON.stringify(body) })
@@ -147,10 +148,14 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
     it.each(paths)('%s', async (path) => {
       await using visited = await visit(path, width)
       const { page, check, open } = visited
+      const hasGraph = /promhive-machine|tab=graph/.test(path)
+      // On a busy machine, the pause between two requests can look like the end of loading
+      if (path.startsWith('dashboard?')) await panelsSettled(page)
+      if (hasGraph) await page.locator('.u-over').first().waitFor()
       await check('loaded')
       if (isLong && width === 390) await expectAccessible(page)
       const hasTooltip = await pointAtGraph(visited)
-      if (/promhive-machine|tab=graph/.test(path)) expect.soft(hasTooltip, 'a tooltip appears').toBe(true)
+      if (hasGraph) expect.soft(hasTooltip, 'a tooltip appears').toBe(true)
       const main = page.locator('main')
       const buttons = main
         .locator('button[aria-expanded=false]')
