@@ -31,7 +31,9 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await buildUiIfStale()
     exporter = await Exporter.start((_, response) => {
       response.setHeader('Content-Type', 'text/plain')
-      response.end(`hostile{a=${JSON.stringify(markup)},b="${turned}"} 7\nhostile{a="${other}",b="other"} 8\n`)
+      // Samples with their own time do not become stale when a scrape times out, so the alerts fire only once on a busy machine too
+      const nowMs = Date.now()
+      response.end(`hostile{a=${JSON.stringify(markup)},b="${turned}"} 7 ${nowMs}\nhostile{a="${other}",b="other"} 8 ${nowMs}\n`)
     })
     const rule = { alert: 'Hostile', expr: 'hostile', labels: { severity: 'page' }, annotations: { summary: markup, runbook_url: 'javascript:alert(1)' } } // prettier-ignore
     const scrape = {
