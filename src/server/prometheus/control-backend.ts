@@ -29,12 +29,25 @@ export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
   const fileOf = ({ name, file }: RuleGroupAddress): string =>
     deps.loaded().groups.find((group) => group.name === name && shownFile(group) === file)?.file ?? file
   return {
-    groups: async (warnings) =>
-      (await deps.request(channels.ruleGroups, null, warnings)).map((group) => ({ ...group, file: shownFile(group) })),
+    groups: async (warnings) => {
+      const running = await deps.request(channels.ruleGroups, null, warnings)
+      // A group that moves to another node runs nowhere for some seconds, although its alerts still fire
+      if (warnings?.size === 0 && lacksGroups(running, deps.loaded().groups))
+        warnings.add('partial response: some rule groups are starting or moving to another node, so their alerts are missing')
+      return running.map((group) => ({ ...group, file: shownFile(group) }))
+    },
     evaluateNow: (address) => deps.request(channels.evaluateNow, { ...address, file: fileOf(address) }),
     pause: (address, forMs) =>
       deps.request(channels.pauseGroup, orderAt(deps.clock, { kind: 'group', of: address.name, one: fileOf(address) }, forMs)),
   }
+}
+
+/** Counts the groups of each name, because their paths may differ between nodes. */
+function lacksGroups(running: readonly Pick<RuleGroup, 'name'>[], configured: readonly RuleGroup[]): boolean {
+  const found = Map.groupBy(running, ({ name }) => name)
+  return Map.groupBy(configured, ({ name }) => name)
+    .entries()
+    .some(([name, { length }]) => (found.get(name)?.length ?? 0) < length)
 }
 
 function orderAt(clock: Clock, what: Pick<Pause, 'kind' | 'of' | 'one'>, forMs: number): Pause {
