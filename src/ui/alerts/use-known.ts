@@ -1,5 +1,5 @@
 // Loads the alerts and silences of the Alertmanager inside the server.
-import { useMemo } from 'preact/hooks'
+import { useEffect, useMemo } from 'preact/hooks'
 import { acknowledgementOfAlert, type Known, type NamedSilence } from '../parts/decisions.tsx'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
@@ -14,6 +14,9 @@ export function useKnown(useLoaded = useApi, isWanted = true) {
     (): Known => ({ silences: silences.answer?.data ?? [], alerts: alertsOf(groups.answer?.data ?? []) }),
     [groups.answer, silences.answer],
   )
+  // Silences are polled less often than alerts, and only its silence shows that an alert is acknowledged
+  const silenceIds = [...new Set(known.alerts.flatMap(({ status }) => status.silencedBy))].join()
+  useEffect(() => void (silenceIds !== '' && silences.state === 'current' && silences.again()), [silenceIds])
   return {
     known,
     hasAlerts: groups.answer !== null,

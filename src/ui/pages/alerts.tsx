@@ -6,6 +6,7 @@ import { useChoices, useParameter } from '../navigation/address.ts'
 import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { deliveries, lostMessages, notificationTimes } from '../alerts/alerts-of-alertmanager.ts'
 import { useKnown } from '../alerts/use-known.ts'
+import { isTenant } from '../server/caller.ts'
 import { showsAlertmanager, useFlags } from '../server/flags.ts'
 import { isReliable, useApi } from '../server/load.ts'
 import { DeadReceivers } from '../parts/decisions.tsx'
@@ -98,6 +99,12 @@ export default function AlertsPage() {
 
 function NoAlerts({ rules }: { rules: RulesData['groups'][number]['rules'] }) {
   const failing = rules.filter(({ health }) => health === 'err').length
+  if (rules.length === 0 && isTenant)
+    return (
+      <Empty icon={CircleDashed} title="Nothing is firing">
+        Rules that all tenants share appear only while they have an alert for you.
+      </Empty>
+    )
   if (rules.length === 0)
     return (
       <Empty icon={BellPlus} title="There are no alerting rules">

@@ -1,6 +1,11 @@
 // The dialog that takes the name and the note of an acknowledgement.
 import { useState } from 'preact/hooks'
-import { acknowledgementLimits, acknowledgementPath, type AcknowledgementRequest } from '../../../protocols/http/acknowledgements.ts'
+import {
+  acknowledgementLimits,
+  acknowledgementPath,
+  type AcknowledgementRequest,
+  type AcknowledgementResponse,
+} from '../../../protocols/http/acknowledgements.ts'
 import type { SentAlert } from '../alerts/alerts-of-alertmanager.ts'
 import { remember, remembered } from '../browser/remembered.ts'
 import { messageOf } from '../server/api.ts'
@@ -25,9 +30,11 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
     try {
       remember('author', name)
       const request: AcknowledgementRequest = { name, note, alertStartsAt: alert.startsAt }
-      await sendChange('POST', alertmanagerPath(acknowledgementPath(alert.fingerprint)), request)
+      const stored = await sendChange<AcknowledgementResponse>('POST', alertmanagerPath(acknowledgementPath(alert.fingerprint)), request)
       changed()
-      close()
+      // The server keeps the first acknowledgement, which this page may not have shown yet
+      if (stored.name === name.trim() && stored.note === note.trim()) return close()
+      setProblem(`${stored.name} has already acknowledged this alert, so your acknowledgement was not saved.`)
     } catch (thrown) {
       setProblem(messageOf(thrown))
       setSending(false)

@@ -8,6 +8,7 @@ import { useKnown } from '../../alerts/use-known.ts'
 import { State } from '../../design/state.tsx'
 import { useLater } from '../../navigation/later.ts'
 import { DeadReceivers } from '../../parts/decisions.tsx'
+import { isTenant } from '../../server/caller.ts'
 import { showsAlertmanager, useFlags } from '../../server/flags.ts'
 import { isReliable, useApi, useApiState } from '../../server/load.ts'
 import { countText } from '../../text.ts'
@@ -68,8 +69,9 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
       <DeadReceivers history={history?.data} />
       {isCalm && isReliable(loaded) && (
         <NoRows>
-          {rules.length > 0 ? (
-            <State of={rules.every(({ health }) => health === 'ok') ? 'good' : 'off'}>
+          {/* A tenant sees a shared rule only while it has an alert of that rule */}
+          {rules.length > 0 || isTenant ? (
+            <State of={rules.length > 0 && rules.every(({ health }) => health === 'ok') ? 'good' : 'off'}>
               {firing.length === 0 ? 'Nothing is firing.' : 'Only informational alerts are firing.'}
             </State>
           ) : (
