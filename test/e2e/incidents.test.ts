@@ -16,7 +16,9 @@ async function runTool(...words: string[]) {
 
 it('incidents keep their ids and times, and tenants see only their own', { timeout: 280_000 }, async () => {
   const broken = { shop: 0, bank: 0 }
-  const exporter = await Exporter.text(() => `broken{team="shop"} ${broken.shop}\nbroken{team="bank"} ${broken.bank}\n`)
+  // Samples with their own time do not become stale when a scrape times out, which would end the incidents
+  const lineOf = ([team, value]) => `broken{team="${team}"} ${value} ${Date.now()}\n`
+  const exporter = await Exporter.text(() => Object.entries(broken).map(lineOf).join(''))
   const pager = await Exporter.text(() => '')
   const files = {
     'rules.yml':
