@@ -49,6 +49,8 @@ export type RuleManagerDependencies = Readonly<{
   appender: Appender
   /** The memory for all alerts; default: no limit. */
   alertBytes?: number
+  /** The label whose values are the tenants; default: there are none. */
+  tenantLabel?: (() => string) | undefined
   /** Passes alerts to the notifier. */
   send: (alerts: readonly OutgoingAlert[]) => void
   clock: Clock
@@ -136,7 +138,7 @@ export class RuleManager {
       ...(tracer !== undefined && { tracer }),
       settings: ruleSettings([], 0),
       places: new EvaluationPlaces(flags.maxConcurrentEvals),
-      alertMemory: new AlertMemory(deps.alertBytes),
+      alertMemory: new AlertMemory(deps.alertBytes, deps.tenantLabel),
       slices: () => this.#pauses(),
       pausedUntilMs: ({ file, name }) => deps.pauses?.untilMs('group', name, ...pathEndings(file)) ?? 0,
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),

@@ -1,7 +1,7 @@
 // Divides the memory for alerts among the rules of one node. A tenant may take half of what the others leave, and a rule half of what is
 // left of that, so there is always room for the next rule. Equal shares would be tiny, because most rules have no alerts.
 import { alertLimits } from '../base/limits.ts'
-import type { Labels } from '../model/labels.ts'
+import { labelValue, type Labels } from '../model/labels.ts'
 
 /** An annotation exists twice while it is expanded again or waits to be sent. */
 export const bytesPerCharacter = 2
@@ -20,16 +20,20 @@ export interface AlertAccount {
   /** How much the rule may have now, including what it has. */
   roomBytes(): number
   use(bytes: number): void
+  /** The tenant of an alert with these labels; '' for none. */
+  tenantOf(labels: Labels): string
   /** Returns the memory for good, even if an evaluation is still running. */
   close(): void
 }
 
 export class AlertMemory {
   readonly #totalBytes: number
+  readonly #tenantLabel: () => string
   readonly #byTenant = new Map<string, number>()
   #usedBytes = 0
 
-  constructor(totalBytes = Infinity) {
+  constructor(totalBytes = Infinity, tenantLabel = (): string => '') {
+    this.#tenantLabel = tenantLabel
     this.#totalBytes = totalBytes
   }
 
@@ -53,6 +57,7 @@ export class AlertMemory {
         return Math.max(alertLimits.ruleBytesMin, (tenantRoom - ofTenant() + own) / 2)
       },
       use,
+      tenantOf: (labels) => labelValue(labels, this.#tenantLabel()),
       close: () => {
         use(0)
         isClosed = true

@@ -5,6 +5,7 @@ import { labelPairs, labelsKey, labelValue, metricNameLabel } from '../model/lab
 import { metadataLabels } from '../model/metadata.ts'
 import type { Alert } from '../../protocols/bus/rule-records.ts'
 import { valueLabelWarning } from '../../protocols/http/value-label.ts'
+import { AlertAdmission } from './alert-admission.ts'
 import { AlertMemory, annotationBytesOf, bytesPerCharacter, labelBytesOf, type AlertAccount } from './alert-memory.ts'
 import { AlertTexts, compileTexts, type TextEvaluation, type Texts } from './alert-texts.ts'
 import type { AlertingRuleOptions, RulePairs } from './options.ts'
@@ -234,16 +235,14 @@ export class AlertingRule {
     const staysUnseen = ({ state }: Alert): boolean =>
       vector.lacks !== undefined || (state === 'firing' && this.options.keepFiringForMs > 0)
     const known = [...this.active].filter(([key, alert]) => this.#isLive(key) && (elements.has(key) || staysUnseen(alert)))
-    let leastBytes = known.reduce((bytes, [key]) => bytes + this.#leastBytes(key), 0)
-    let count = known.length
-    for (const key of elements.keys()) {
+    const admission = new AlertAdmission(memory)
+    for (const [key, { labels }] of known) admission.add(labels, this.#leastBytes(key))
+    for (const [key, { labels }] of elements) {
       if (this.#isLive(key)) continue
-      if (leastBytes + this.#leastBytes(key) > memory.roomBytes()) elements.delete(key)
-      else {
-        leastBytes += this.#leastBytes(key)
-        count++
-      }
+      if (admission.fits(labels, this.#leastBytes(key))) admission.add(labels, this.#leastBytes(key))
+      else elements.delete(key)
     }
+    const { count, bytes: leastBytes } = admission
     // Rules that are evaluated at the same time must not all take the same free memory
     memory.use(Math.max(memory.usedBytes(), leastBytes))
     const found = new Map<string, Alert>()
@@ -264,7 +263,7 @@ export class AlertingRule {
   /** The labels of the alerts in a result and their positions in it, by key. Leaves out new alerts that cannot fit. */
   async #elementsOf(vector: QueryVector, texts: AlertTexts): Promise<Map<string, { labels: Labels; index: number }>> {
     const elements = new Map<string, { labels: Labels; index: number }>()
-    let bytes = 0
+    const admission = new AlertAdmission(this.memory)
     for (const [index, seriesLabels] of vector.labels.entries()) {
       const changes = await texts.expand(this.#labelTexts, index)
       // type and unit describe the metric, not the alert, even if the rule itself sets these labels
@@ -277,8 +276,8 @@ export class AlertingRule {
           alert: this.options.name,
         })
       }
-      if (bytes + this.#leastBytes(key) > this.memory.roomBytes() && !this.#isLive(key)) continue
-      bytes += this.#leastBytes(key)
+      if (!admission.fits(labels, this.#leastBytes(key)) && !this.#isLive(key)) continue
+      admission.add(labels, this.#leastBytes(key))
       elements.set(key, { labels, index })
     }
     return elements

@@ -224,6 +224,7 @@ export function createRules(
     },
     appender: storage.appender,
     alertBytes: alertBytes(memory),
+    tenantLabel: ports.scopeLabel,
     send: (alerts) => notifier.send(alerts),
     logger: logger.child({ component: 'rule manager' }),
     ...(ports.tracer !== undefined && { tracer: ports.tracer }),

@@ -25,7 +25,15 @@ function rigOf(rule = {}, alertMemory = new AlertMemory(totalBytes), tenant = 's
   const open = appender.open.bind(appender)
   appender.open = (labels, isExempt) => (rig.exemptions.push(isExempt), open(labels))
   const rules = [{ kind: 'alert', name: 'A', expr: 'x', forMs: 0, keepFiringForMs: 0, labels: [], annotations: [], ...rule }]
-  const options = { name: 'g', file: 'f', queryOffsetMs: null, limit: 0, labels: [], rules, owner: ['team', tenant], isLimited: true }
+  const options = {
+    name: 'g',
+    file: 'f',
+    queryOffsetMs: null,
+    limit: 0,
+    labels: [],
+    rules,
+    ...(tenant && { owner: ['team', tenant], isLimited: true }),
+  }
   rig.group = new GroupState(options, 1_000, false, {
     query: async (expr) => (expr === 'x' ? result : (rig.queries++, pods(Number(expr)))),
     notify: (_, alerts) => rig.sent.push(...alerts),
@@ -79,6 +87,20 @@ it('leaves room for other tenants and other rules, and returns it when groups en
   expect([(await own.evaluate(pods(10))).health, (await other.evaluate(pods(50))).health]).toEqual(['ok', 'ok'])
   for (const { group } of [...careless, own, other]) group.close()
   expect(memory.open().roomBytes()).toBe(totalBytes / 2)
+})
+
+it.each([
+  ['a few alerts of another tenant', 1, 3, 3],
+  ['a hundredth of its room for another tenant', 1, 4, 3],
+  ['a tenth of its room for all tenants', 40, 1, 28],
+])('a shared rule that one tenant has filled still takes %s', async (_, teams, each, admitted) => {
+  const rig = rigOf({}, new AlertMemory(totalBytes, () => 'team'), '')
+  const of = (team, count) => Array.from({ length: count }, (_, i) => [{ pod: `p${1000 + i}`, team }, 1])
+  const others = Array.from({ length: teams }, (_, i) => of(`t${100 + i}`, each)).flat()
+  const all = vectorOf(...of('shop', 400), ...others)
+  await rig.evaluate(vectorOf(...of('shop', 400)), all, all)
+  const ofShop = rig.sent.filter(({ labels }) => labels.includes('shop')).length
+  expect([ofShop, rig.sent.length - ofShop]).toEqual([315, admitted])
 })
 
 it('sends the start and end of alerts with a changing label, but bounds their memory and series', async () => {

@@ -1,0 +1,37 @@
+// Decides which new alerts of one evaluation fit into their rule's memory. Tenants may share a rule, so the first alerts of each tenant
+// have a reserve. The reserve comes on top of the rule's room, because the room shrinks while the alerts of a storm stay.
+import type { Labels } from '../model/labels.ts'
+import type { AlertAccount } from './alert-memory.ts'
+
+/** Shares of the rule's room. */
+const reserve = { perTenant: 0.01, total: 0.1 }
+
+export class AlertAdmission {
+  count = 0
+  bytes = 0
+  readonly #account: AlertAccount
+  readonly #byTenant = new Map<string, number>()
+  #reservedBytes = 0
+
+  constructor(account: AlertAccount) {
+    this.#account = account
+  }
+
+  fits(labels: Labels, bytes: number): boolean {
+    return this.bytes + bytes <= this.#account.roomBytes() || this.#fitsReserve(this.#account.tenantOf(labels), bytes)
+  }
+
+  add(labels: Labels, bytes: number): void {
+    const tenant = this.#account.tenantOf(labels)
+    if (this.#fitsReserve(tenant, bytes)) this.#reservedBytes += bytes
+    this.#byTenant.set(tenant, (this.#byTenant.get(tenant) ?? 0) + bytes)
+    this.bytes += bytes
+    this.count++
+  }
+
+  #fitsReserve(tenant: string, bytes: number): boolean {
+    const roomBytes = this.#account.roomBytes()
+    const tenantBytes = (this.#byTenant.get(tenant) ?? 0) + bytes
+    return tenantBytes <= roomBytes * reserve.perTenant && this.#reservedBytes + bytes <= roomBytes * reserve.total
+  }
+}
