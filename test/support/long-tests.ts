@@ -51,7 +51,7 @@ export const faultTests = [
   'test/e2e/no-access.test.ts',
   'test/e2e/dashboard-building.test.ts',
   'test/e2e/{nginx,request-memory}.test.ts',
-  'test/e2e/page-{faults,gaps,layout,overview,time,values}.test.ts',
+  'test/e2e/page-{faults,gaps,layout,overview,time,users,values}.test.ts',
   'test/e2e/hive-pushgateway.test.ts',
   'test/{sim,e2e}/secrets.test.ts',
   'test/e2e/{saved-rules,mimirtool-requests}.test.ts',
