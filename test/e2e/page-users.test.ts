@@ -39,9 +39,13 @@ describe.skipIf(missing !== '')(`pages of alerts with several users ${missing}`,
     return page
   }
 
-  it.each(['overview', 'alerts'])('do not tell a tenant without alerts that there are no rules: %s', async (path) => {
+  it.each([
+    ['overview', 'Nothing is firing'],
+    ['alerts', 'Nothing is firing'],
+    ['rules', 'no rules of your own'],
+  ])('do not tell a tenant without alerts that there are no rules: %s', async (path, text) => {
     const page = await open('bank', path)
-    await eventually(() => page.innerText('main')).toContain('Nothing is firing')
+    await eventually(() => page.innerText('main')).toContain(text)
   })
 
   it('show an acknowledgement of another user before the next poll of silences', async () => {

@@ -168,6 +168,6 @@ describe.skipIf(missing !== '')(`a team that serves itself ${missing}`, { timeou
     await click('link', 'Edit or delete the group')
     await click('button', 'Delete')
     await click('button', 'Delete the group')
-    await shows('There are no rules yet')
+    await shows('You have no rules of your own')
   })
 })

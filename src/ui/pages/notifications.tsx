@@ -40,7 +40,7 @@ const views = [
 
 export default function NotificationsPage() {
   const [view, setView] = useParameter('view', 'now')
-  const loaded = useApi<readonly NamedSilence[]>(alertmanagerPath('api/v2/silences'), {}, 30_000)
+  const loaded = useApi<readonly NamedSilence[]>(alertmanagerPath('api/v2/silences'), {}, 10_000)
   const silences = loaded.answer?.data ?? []
   // The groups contain the alerts too
   const alerts = useApi<readonly SentAlert[]>(view === 'history' ? alertmanagerPath('api/v2/alerts') : '', {}, 10_000).answer?.data ?? []

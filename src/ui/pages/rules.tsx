@@ -14,6 +14,7 @@ import { useFirst } from '../parts/fold-card.tsx'
 import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
 import { ShareBar } from '../parts/share-bar.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
+import { isTenant } from '../server/caller.ts'
 import { useFlags, type Flags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
 import { countText, durationText, matches } from '../text.ts'
@@ -74,7 +75,12 @@ export default function RulesPage() {
       </div>
       <SavedProblems flags={flags} />
       {found.length > 0 && <Figures groups={found.map(({ group }) => group)} rules={found.flatMap((one) => one.rules)} />}
-      {answer !== null && groups.length === 0 && (
+      {answer !== null && groups.length === 0 && isTenant && (
+        <Empty icon={ListChecks} title="You have no rules of your own.">
+          Rules that all tenants share appear only while they have an alert for you.
+        </Empty>
+      )}
+      {answer !== null && groups.length === 0 && !isTenant && (
         <Empty icon={ListChecks} title={savesRules(flags) ? 'There are no rules yet.' : 'No rule files are configured.'}>
           List files below <code>rule_files</code> in the configuration, or <a href="draft">draft an alert</a> and backtest it.
         </Empty>
