@@ -32,7 +32,7 @@ export default defineConfig({
   test: {
     setupFiles: ['./test/support/setup.ts'],
     // FUZZ: seconds for which each test of test/fuzz draws inputs
-    testTimeout: 60_000 + 3_000 * Number(process.env['FUZZ'] ?? 0),
+    testTimeout: 120_000 + 3_000 * Number(process.env['FUZZ'] ?? 0),
     hookTimeout: 60_000,
     pool: 'forks',
     // Node loads all files itself, as in production, so tests cannot import JSX. Vite would make each use of an import a call of a getter

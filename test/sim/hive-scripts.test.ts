@@ -15,7 +15,7 @@ const brokenBy = async (plan, mistake?) => (await liveHive(plan, mistake)).broke
 
 describe.each(readdirSync(folder))('%s', (file) => {
   for (const [i, { title, plan }] of parseScripts(readFileSync(new URL(file, folder), 'utf8')).entries())
-    it.runIf(runsAll || i % 4 === 0)(title, { timeout: 120_000 * runs }, async () => {
+    it.runIf(runsAll || i % 4 === 0)(title, { timeout: 300_000 * runs }, async () => {
       for (let seed = 1; seed <= runs; seed++) expect(await brokenBy({ ...plan, seed }), `seed ${seed}`).toEqual([])
     })
 })

@@ -43,7 +43,7 @@ export const faultTests = [
   'test/bench/neighbours.test.ts',
   'test/e2e/{non-interference,team-routes}.test.ts',
   'test/sim/{bucket-full-disk,bucket-losses,bucket-model,bucket-shared,isolation}.test.ts',
-  'test/sim/{bucket-checks,bucket-storages-model,deletion-repeats,hive-import-room}.test.ts',
+  'test/sim/{bucket-checks,bucket-copies,bucket-storages-model,deletion-repeats,hive-import-room}.test.ts',
   'test/sim/{hive-alert-moves,hive-traffic,rule-batches}.test.ts',
   'test/e2e/{incidents,many-senders}.test.ts',
   'test/sim/{empty-selectors,paging,restart-paging}.test.ts',
