@@ -15,6 +15,7 @@ import { labelNames, labelValues, seriesInRange, writeSeriesJson } from '../../s
 import type { Head } from '../../src/tsdb/head/head.ts'
 import { selectSeries } from '../../src/tsdb/head/select.ts'
 import { endedSeries, histogramCounts, openChunks, staleSeries } from '../../src/tsdb/head/series-counts.ts'
+import { finishSteps } from '../../src/base/steps.ts'
 import { writeLabelSets } from '../../src/storage/shared/label-sets-json.ts'
 import { chunksOf } from '../../src/storage/worker/chunks.ts'
 import { latestOf } from '../../src/storage/worker/latest.ts'
@@ -128,7 +129,8 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
           const list = kind === 'labelNames' ? names(request) : values(request, memory)
           truncated = limit > 0 && list.length > limit
           out.strings(truncated ? list.slice(0, limit) : list)
-        } else if (blocks.overlap(request.startMs, request.endMs)) truncated = writeLabelSets(series(request, memory), limit, out)
+        } else if (blocks.overlap(request.startMs, request.endMs))
+          truncated = finishSteps(writeLabelSets(series(request, memory), limit, out))
         else truncated = writeSeriesJson(head, compiled(request), request, out)
       } catch (thrown) {
         written.drop()

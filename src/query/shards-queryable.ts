@@ -39,7 +39,7 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
     },
     async series(selection, read) {
       const responses = await stored(operations.series, selection, read)
-      // For the label sets as arrays, and their keys
+      // For the label sets as arrays, and for sorting them
       for (const { strings, refs, ends } of responses)
         reservationOf(read.signal)?.reserve(copiedBytes(strings) + refs.length * 20 + ends.length * 120)
       return responses.flatMap(unpackLabels)

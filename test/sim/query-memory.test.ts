@@ -115,7 +115,7 @@ describe.each(variants([3, 1]))('%i workers', (workers) => {
     const read = (usedBytes) =>
       storage.workers.queryMemory.run({ priority: priorities.client, signal: new Cancel(), timeoutMs: 1000, advice: '' }, (reservation) => {
         reservation.reserve(usedBytes)
-        return seriesBackend(shardsQueryable(storage))[method]({ ...query, startMs: 0, endMs: startMs }, reservation)
+        return seriesBackend(shardsQueryable(storage), world.clock)[method]({ ...query, startMs: 0, endMs: startMs }, reservation)
       })
     await world.run(read(0))
     await expect(world.run(read(19 << 20))).rejects.toMatchObject({ code: 'QUERY_LIMIT' })

@@ -85,7 +85,7 @@ it.each([1, 2].flatMap((workers) => ['free', 'busy', 'tiny'].map((pool) => [work
 it('federation holds the labels of one selector at a time', async () => {
   const { world, storage, cut, queue } = await start(1, 8 << 20)
   await cut()
-  const backend = seriesBackend(shardsQueryable(storage))
+  const backend = seriesBackend(shardsQueryable(storage), world.clock)
   for (const selectors of [1, 20]) {
     const matchers = Array.from({ length: selectors }, (_, i) => [{ name: 'n', kind: '!=', value: `${i}` }])
     const query = { matchers, limit: 0, startMs, endMs: world.clock.nowMs() }

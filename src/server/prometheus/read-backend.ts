@@ -31,7 +31,7 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
   }
   const areShown = settings.flags['query.external-labels']
   const queryable = (): Queryable => (areShown ? labelledLists(deps.queries().queryable, external) : deps.queries().queryable)
-  const series = (): ReturnType<typeof seriesBackend> => seriesBackend(queryable())
+  const series = (): ReturnType<typeof seriesBackend> => seriesBackend(queryable(), deps.clock)
   const queries: QueryBackend = {
     query: (query, signal) => deps.queries().instant(query, signal),
     queryRange: (query, signal) => deps.queries().range(query, signal),

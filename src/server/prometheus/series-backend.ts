@@ -1,6 +1,8 @@
 // Answers requests for series, labels and exemplars: sorts and limits what the sources return.
 import type { Cancellation } from '../../base/cancel.ts'
-import { compareLabels, compareText, labelsKey, type Labels } from '../../model/labels.ts'
+import { takeSlices, type SliceClock } from '../../base/slices.ts'
+import { sortSteps, type Steps } from '../../base/steps.ts'
+import { compareLabels, compareText } from '../../model/labels.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { JsonBytes } from '../../model/json-bytes.ts'
 import { type Found, type QueryBackend, type Scoped, type SeriesExemplars } from '../../api/prometheus/query-routes.ts'
@@ -11,10 +13,11 @@ import { reservationOf } from '../../base/query-memory/reservation.ts'
 import { Read, type Queryable } from '../../query/queryable.ts'
 import { withScope } from '../../query/scoped-queryable.ts'
 
-export function seriesBackend(queryable: Queryable): Omit<SeriesBackend, 'reserving'> {
+export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<SeriesBackend, 'reserving'> {
+  const inSlices = async <T>(steps: Steps<T>): Promise<T> => (await takeSlices(steps, clock))!.value
   const sourceOf = ({ scope }: Scoped): Queryable => withScope(queryable, scope)
   const texts = (name: string | null, query: SeriesQuery, signal: Cancellation): Promise<Found<string>> =>
-    found(query, signal, async (read) => [...new Set(await sourceOf(query).labelTexts(name, query, read))].sort(compareText))
+    found(query, signal, async (read) => inSlices(distinct(await sourceOf(query).labelTexts(name, query, read), compareText)))
   /** For responses that cannot carry warnings: throws if data is missing. */
   const whole = async <T>(signal: Cancellation, work: (read: Read) => Promise<T[]>): Promise<readonly T[]> =>
     (await found({ partialResponse: false }, signal, work)).values
@@ -37,8 +40,10 @@ export function seriesBackend(queryable: Queryable): Omit<SeriesBackend, 'reserv
         infos: [],
       })
       if (kind === 'series') {
-        const sets = await found(query, signal, async (read) => distinct(await sourceOf(query).series(query, read)))
-        writeLabelSets(sets.values, limit, out)
+        const sets = await found(query, signal, async (read) =>
+          inSlices(distinct(await sourceOf(query).series(query, read), compareLabels)),
+        )
+        await inSlices(writeLabelSets(sets.values, limit, out))
         return response(sets)
       }
       const list = await texts(kind === 'labelNames' ? null : query.name, query, signal)
@@ -84,8 +89,16 @@ export async function selectExemplars(
   })
 }
 
-function distinct(list: readonly Labels[]): Labels[] {
-  return [...new Map(list.map((labels) => [labelsKey(labels), labels])).values()].sort(compareLabels)
+/** Sorts, and removes duplicates. */
+function* distinct<T>(list: readonly T[], compare: (a: T, b: T) => number): Steps<T[]> {
+  const sorted = [...list]
+  yield* sortSteps(sorted, compare)
+  const kept: T[] = []
+  for (let i = 0; i < sorted.length; i++) {
+    if (i === 0 || compare(sorted[i - 1]!, sorted[i]!) !== 0) kept.push(sorted[i]!)
+    if (i % 1_024 === 1_023) yield
+  }
+  return kept
 }
 
 function mergeLatest(responses: readonly LatestResponse[]): Omit<LatestSamples, 'warnings'> {

@@ -63,7 +63,7 @@ async function append(storage: Storage, names: readonly string[], timeMs: number
 
 it.each([1, 2])('lists say what there is, at once after it was written, with %i workers', async (workers) => {
   const storage = await open(workers)
-  const backend = seriesBackend(shardsQueryable(storage))
+  const backend = seriesBackend(shardsQueryable(storage), nodeClock())
   const values = (query: Partial<ListQuery> = {}): Promise<unknown> => ask(backend, { kind: 'labelValues', name: '__name__', ...query })
   expect(await ask(backend, {})).toEqual([])
   expect(await values()).toEqual([])
@@ -89,6 +89,7 @@ it.each([1, 2])('lists say what there is, at once after it was written, with %i 
   const theirs = [b, { __name__: 'b', far: 'away' }].map((labels) => ({ labels: labelsFromObject(labels), times: new Float64Array(0), values: new Float64Array(0), histograms: null })) // prettier-ignore
   const both = seriesBackend(
     withRemoteRead(shardsQueryable(storage), { isOn: true, read: async () => ({ series: [theirs], warnings: ['w'] }) }),
+    nodeClock(),
   )
   expect(await ask(both, { kind: 'series', matchers: onlyB })).toEqual([{ __name__: 'b', far: 'away' }, b])
   expect(await ask(both, { kind: 'labelValues', name: 'far' })).toEqual([])
@@ -97,7 +98,7 @@ it.each([1, 2])('lists say what there is, at once after it was written, with %i 
 
 it('label lists hold across blocks and ranges, and large lists go through shared pages that come back', async () => {
   const storage = await open(1)
-  const backend = seriesBackend(shardsQueryable(storage))
+  const backend = seriesBackend(shardsQueryable(storage), nodeClock())
   await append(storage, ['old'], base + 5_000)
   // one window and a half later the first one is a block
   for (let time = base + 7_200_000; time <= base + 4 * 7_200_000; time += 600_000) await append(storage, ['young'], time)
@@ -116,4 +117,14 @@ it('label lists hold across blocks and ranges, and large lists go through shared
     expect(sets.map((labels) => labels.__name__).sort()).toEqual(names)
   }
   await storage.close()
+})
+
+it.each(['series', 'labelValues'])('merges a long list of %s in slices', async (kind) => {
+  const values = Array.from({ length: 5_000 }, (_, i) => `v${(i * 7) % 3_000}`)
+  const source = { direct: () => null, series: async () => values.map((value) => ['a', value]), labelTexts: async () => values }
+  let [nowMs, pauses] = [0, 0]
+  const backend = seriesBackend(source, { monotonicMs: () => (nowMs += 5), sleep: async () => void pauses++ })
+  const wanted = [...new Set(values)].sort()
+  expect(await ask(backend, { kind, name: 'a' })).toEqual(kind === 'series' ? wanted.map((a) => ({ a })) : wanted)
+  expect(pauses).toBeGreaterThan(5)
 })
