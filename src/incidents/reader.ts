@@ -12,7 +12,7 @@ import { compileMatchers } from '../model/matching.ts'
 import type { Scope } from '../model/scope.ts'
 import { parseFloorGroup } from './eviction.ts'
 import { incidentsFromSamples, type SampleSource } from './from-samples.ts'
-import { idOf, labelsOf, traitsOf, type IndexEntry } from './incident-index.ts'
+import { idOf, labelsOf, traitsOf, type IndexEntry, type Traits } from './incident-index.ts'
 import { hashOfTexts, parseIncidentId } from './incident.ts'
 import type { IncidentStore } from './store.ts'
 import { summarize, type CountedIncident } from './summary.ts'
@@ -33,6 +33,8 @@ export type ReaderDependencies = Readonly<{
   scope: Scope | null
   /** Already restricted to the scope. */
   samples: Pick<SampleSource, 'select' | 'gapMs'>
+  /** Leaves out what only the embedded Alertmanager knows: posted alerts, notifications and silences. */
+  hidesAlertmanager?: boolean
   tenantLabel: string
   /** Why the store may lack incidents of other nodes. */
   warnings: readonly string[]
@@ -43,6 +45,18 @@ type Position = Readonly<{ startMs: number; series: Readonly<{ hash: string }> }
 
 const latestFirst = (a: Position, b: Position): number => b.startMs - a.startMs || compareText(a.series.hash, b.series.hash)
 const namesShown = 5
+/** A page ends once its records have this size, which 1,000 usual incidents stay below. */
+const pageBytesMax = 1 << 20
+
+/** How many of these incidents fit on a page: at least one. */
+function fittingCount(incidents: readonly (IndexEntry | Sampled)[]): number {
+  let count = 0
+  for (let bytes = 0; count < incidents.length && bytes < pageBytesMax; count++) {
+    const incident = incidents[count]!
+    bytes += 'record' in incident ? incident.record.labels.join().length : incident.bytes
+  }
+  return count
+}
 
 /** Serves one request. */
 export class IncidentReader {
@@ -56,6 +70,8 @@ export class IncidentReader {
     this.#deps = deps
     this.#nowMs = options.clock.nowMs()
     this.warnings = [...deps.warnings]
+    if (deps.hidesAlertmanager === true)
+      this.warnings.push('notifications, silences and alerts of other senders are not shown, because the Alertmanager has its own users')
     if (problem !== null) this.warnings.push('the record of incidents cannot be written, so a restart loses the latest changes')
     if (incompleteTenants.values().some((tenant) => tenant === null || this.#sees(tenant)))
       this.warnings.push('some incidents or events were not recorded, because too many were active or waiting')
@@ -73,16 +89,17 @@ export class IncidentReader {
     // Sorting numbers is many times quicker than sorting all incidents
     const oldestMs = Float64Array.from(rest, ({ startMs }) => startMs).sort().at(-limit) ?? -Infinity // prettier-ignore
     const page = rest.filter(({ startMs }) => startMs >= oldestMs).sort(latestFirst).slice(0, limit) // prettier-ignore
+    page.length = fittingCount(page)
     const incidents = page.flatMap((one) => {
       if ('record' in one) return [{ ...listedIncident(one.record, scope), source: 'samples' as const }]
-      const record = store.read(one)
+      const record = this.#read(one)
       return record === null ? [] : [listedIncident(record, scope)]
     })
-    return { incidents, total: all.length, next: rest.length > limit ? idOf(page.at(-1)!) : null, recordedSinceMs: store.beganMs }
+    return { incidents, total: all.length, next: rest.length > page.length ? idOf(page.at(-1)!) : null, recordedSinceMs: store.beganMs }
   }
 
   async summary(filter: IncidentFilter, zone: TimeZone): Promise<IncidentSummary> {
-    return this.#inSlices(summarize(await this.#find(filter), zone, this.#nowMs))
+    return this.#inSlices(summarize(await this.#find(filter), (traits) => this.#receiversOf(traits), zone, this.#nowMs))
   }
 
   /** Throws NOT_FOUND, in the same way for an incident that does not exist and for one outside of the scope. */
@@ -98,8 +115,21 @@ export class IncidentReader {
     const { store, scope } = this.#deps
     let entry = store.index.find(hash, startMs)
     while (entry?.traits.endReason === 'duplicate') entry = entry.endMs! < entry.startMs ? store.index.find(hash, entry.endMs!) : undefined
-    const record = entry === undefined || store.hasExpired(entry) ? null : store.read(entry)
+    const record = entry === undefined || store.hasExpired(entry) ? null : this.#read(entry)
     return record === null || scope?.includes(record.labels) === false ? null : wholeIncident(record, scope, this.#nowMs)
+  }
+
+  #read(entry: IndexEntry): IncidentRecord | null {
+    const record = this.#isHidden(entry.traits) ? null : this.#deps.store.read(entry)
+    return record !== null && this.#deps.hidesAlertmanager === true ? { ...record, events: [], isShortened: false } : record
+  }
+
+  #isHidden({ source }: Traits): boolean {
+    return this.#deps.hidesAlertmanager === true && source === 'posted'
+  }
+
+  #receiversOf({ receivers }: Traits): readonly string[] {
+    return this.#deps.hidesAlertmanager === true ? [] : receivers
   }
 
   async #sampled(hash: string, startMs: number): Promise<Incident | null> {
@@ -151,9 +181,10 @@ export class IncidentReader {
       // The incidents of a series nearly always share their added labels
       let tested: Readonly<{ added: Labels; isMatch: boolean }> | undefined
       for (const entry of series.entries) {
-        const { addedLabels: added, receivers, endReason } = entry.traits
+        const { addedLabels: added, endReason } = entry.traits
         if (entry.startMs > endMs || (entry.endMs ?? Infinity) < startMs || endReason === 'duplicate') continue
-        if (!states.includes(stateOf(entry)) || (receiver !== '' && !receivers.includes(receiver))) continue
+        if (!states.includes(stateOf(entry)) || this.#isHidden(entry.traits)) continue
+        if (receiver !== '' && !this.#receiversOf(entry.traits).includes(receiver)) continue
         if (needsLabels && tested?.added !== added) {
           labels ??= labelsOf(series)
           tested = { added, isMatch: scope?.includes(labels) !== false && (matches(labels) || matches(mergeLabels(labels, added))) }
@@ -188,7 +219,7 @@ export class IncidentReader {
     for (const [group, endMs] of store.floors) {
       const [tenant, name, hasFired] = parseFloorGroup(group)
       if (endMs < startMs || (hasFired !== undefined && !states.includes(hasFired ? 'resolved' : 'cleared'))) continue
-      if (this.#sees(tenant)) names.add(name ?? 'many rules')
+      if (this.#sees(tenant)) names.add(this.#deps.hidesAlertmanager === true ? 'some alerts' : (name ?? 'many rules'))
     }
     if (names.size === 0) return
     const shown = [...names].slice(0, namesShown).join(', ') + (names.size > namesShown ? ' and others' : '')

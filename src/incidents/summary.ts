@@ -3,7 +3,7 @@ import { nightHours, shortIncidentMs, type IncidentCounts, type IncidentSummary 
 import type { Steps } from '../base/steps.ts'
 import type { TimeZone } from '../base/time-zone.ts'
 import { compareText } from '../model/labels.ts'
-import { idOf, type IndexEntry } from './incident-index.ts'
+import { idOf, type IndexEntry, type Traits } from './incident-index.ts'
 
 type Counts = { -readonly [Name in keyof IncidentCounts]: number }
 export type CountedIncident = Pick<IndexEntry, 'series' | 'startMs' | 'firedMs' | 'endMs' | 'traits'>
@@ -24,7 +24,12 @@ function nightTest(zone: TimeZone): (ms: number) => boolean {
   }
 }
 
-export function* summarize(incidents: readonly CountedIncident[], zone: TimeZone, nowMs: number): Steps<IncidentSummary> {
+export function* summarize(
+  incidents: readonly CountedIncident[],
+  receiversOf: (traits: Traits) => readonly string[],
+  zone: TimeZone,
+  nowMs: number,
+): Steps<IncidentSummary> {
   const isNight = nightTest(zone)
   const total = noCounts()
   const byName = new Map<string, { counts: Counts; last: CountedIncident }>()
@@ -36,7 +41,8 @@ export function* summarize(incidents: readonly CountedIncident[], zone: TimeZone
     byName.set(traits.name, rule)
     if (startMs > rule.last.startMs) rule.last = incident
     const firingMs = firedMs === null ? 0 : Math.max(0, (endMs ?? nowMs) - firedMs)
-    const paged = Number(traits.receivers.length > 0)
+    const receivers = receiversOf(traits)
+    const paged = Number(receivers.length > 0)
     const atNight = Number(firedMs !== null && isNight(firedMs))
     const short = Number(firedMs !== null && endMs !== null && firingMs < shortIncidentMs)
     for (const counts of [total, rule.counts]) {
@@ -48,7 +54,7 @@ export function* summarize(incidents: readonly CountedIncident[], zone: TimeZone
       counts.pagedShort += paged * short
       counts.firingMs += firingMs
     }
-    for (const receiver of traits.receivers) byReceiver.set(receiver, (byReceiver.get(receiver) ?? 0) + 1)
+    for (const receiver of receivers) byReceiver.set(receiver, (byReceiver.get(receiver) ?? 0) + 1)
   }
   const rules = [...byName].sort(
     ([aName, { counts: a }], [bName, { counts: b }]) => b.paged - a.paged || b.incidents - a.incidents || compareText(aName, bName),

@@ -200,7 +200,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...scoped(applicationRoutes),
     ...scoped((own) => [queryPlanRoute(own)]),
     ...scoped(backtestRoutes),
-    ...incidentRoutes(edge.backend),
+    ...incidentRoutes(edge.backend, 'server'),
     ...orderRoutes(edge),
     ...backupRoutes(edge),
     ...rulerRoutes(edge),

@@ -10,6 +10,7 @@ import { metricNameLabel } from '../../model/labels.ts'
 import type { Queryable } from '../../query/queryable.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
+import { exclusionCheck } from '../prometheus/unprotected-parts.ts'
 import type { Incidents } from './incidents.ts'
 
 export type IncidentDependencies = Readonly<{
@@ -24,13 +25,19 @@ type Series = Pick<SeriesBackend, 'reserving' | 'samples' | 'labelValues'>
 const samplesMax = 20_000_000
 
 export function incidentsBackend(deps: IncidentDependencies, series: Series): IncidentsBackend {
+  const { 'web.config.file': ofServer, 'alertmanager.web.config.file': ofAlertmanager } = deps.settings.flags
+  const serverHasOwnUsers = exclusionCheck(ofServer, ofAlertmanager)
+  const alertmanagerHasOwnUsers = exclusionCheck(ofAlertmanager, ofServer)
   const read = async <T>(
     request: IncidentRequest,
     work: (reader: IncidentReader) => Promise<T>,
     filter?: IncidentFilter,
   ): Promise<WithWarnings<T>> => {
+    if (request.port === 'alertmanager' && serverHasOwnUsers())
+      throw new PromhiveError('FORBIDDEN', 'the server has its own users (--web.config.file): request incidents at its address')
+    const hidesAlertmanager = request.port === 'server' && alertmanagerHasOwnUsers()
     const samples = { select: sampleReader(series, request), gapMs: gapMsOf(deps) }
-    const reader = await deps.incidents.reader({ scope: request.scope, samples })
+    const reader = await deps.incidents.reader({ scope: request.scope, samples, hidesAlertmanager })
     const data = await work(reader)
     const ofBucket = filter === undefined ? [] : await bucketWarnings(deps, series, request, filter, reader.recordedSinceMs)
     return { data, warnings: [...reader.warnings, ...ofBucket] }

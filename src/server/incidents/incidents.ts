@@ -91,7 +91,7 @@ export class Incidents {
   }
 
   /** Throws UNAVAILABLE if the file has not been read. */
-  async reader(request: Pick<ReaderDependencies, 'scope' | 'samples'>): Promise<IncidentReader> {
+  async reader(request: Pick<ReaderDependencies, 'scope' | 'samples' | 'hidesAlertmanager'>): Promise<IncidentReader> {
     const { store } = this
     if (!store.isLoaded && store.problem === null) await Promise.race([this.#loaded.promise, this.#ports.clock.sleep(loadMsMax)])
     if (!store.isLoaded) throw new PromhiveError('UNAVAILABLE', 'the record of incidents has not been read yet; the log says if that fails')

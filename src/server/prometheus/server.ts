@@ -212,7 +212,7 @@ export class Server {
       this.#otlp = otlpReceiver({ ...this.#backendDependencies(), logger: logger.child({ component: 'web' }) })
     }
     const backend = apiBackend(this.#backendDependencies())
-    this.#incidentRoutes = incidentRoutes(backend)
+    this.#incidentRoutes = incidentRoutes(backend, 'alertmanager')
     this.#api = await startApi(apiOptions(this.#settings, this.#random), backend, {
       clock: this.#clock,
       logger: logger.child({ component: 'web' }),

@@ -1,5 +1,5 @@
-// Warns if --web.config.file restricts access to the server, but not to the embedded Alertmanager or Pushgateway,
-// which have their own addresses and flags.
+// Compares the protection of the server with that of the embedded Alertmanager and Pushgateway, which have their own addresses and flags.
+// Warns if --web.config.file restricts access only to the server.
 import { WebConfigFile } from '../../api/edge/web-security.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -43,6 +43,12 @@ export function unprotectedPartsCheck(flags: ServeFlags, notifications: Notifica
       }
     }
   }
+}
+
+/** Returns a function that tells whether a port keeps out clients of another port, given the paths of their web configurations. */
+export function exclusionCheck(path: string, otherPath: string): () => boolean {
+  const file = path === '' || path === otherPath ? null : new WebConfigFile(path, webFiles)
+  return () => file !== null && restrictsAccess(file)
 }
 
 /** Whether clients need a password or a trusted certificate. */

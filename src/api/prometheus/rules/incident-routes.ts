@@ -18,8 +18,10 @@ import type { ApiRequest, Route } from '../../edge/routes.ts'
 import { invalidParameter, limitOf, maxTimeMs, minTimeMs, timeOr } from '../parameters.ts'
 import type { QueryLanguage } from '../query-routes.ts'
 
-/** The backend applies the scope. */
-export type IncidentRequest = Pick<ApiRequest, 'scope' | 'cancellation'>
+type Port = 'server' | 'alertmanager'
+
+/** The backend applies the scope, and withholds what the other port protects. */
+export type IncidentRequest = Pick<ApiRequest, 'scope' | 'cancellation'> & Readonly<{ port: Port }>
 export type WithWarnings<T> = Readonly<{ data: T; warnings: readonly string[] }>
 
 type Filter = Readonly<{
@@ -42,17 +44,22 @@ const limitDefault = 100
 const limitMax = 1_000
 const selectorsMax = 100
 
-export function incidentRoutes({ incidents, language }: Readonly<{ incidents: IncidentsBackend; language: QueryLanguage }>): Route[] {
-  const route = (path: string, respond: (request: ApiRequest) => Promise<WithWarnings<unknown>>): Route => ({
+export function incidentRoutes(
+  { incidents, language }: Readonly<{ incidents: IncidentsBackend; language: QueryLanguage }>,
+  port: Port,
+): Route[] {
+  const route = (
+    path: string,
+    respond: (request: IncidentRequest & Pick<ApiRequest, 'form' | 'parameters'>) => Promise<WithWarnings<unknown>>,
+  ): Route => ({
     methods: ['GET'],
     path: incidentsPath + path,
     right: 'read',
     forTenants: true,
     api: true,
     serverOnly: true,
-    async handler(request) {
-      request.form.demand()
-      const { data, warnings } = await respond(request)
+    async handler({ form, parameters, scope, cancellation }) {
+      const { data, warnings } = await respond({ form: form.demand(), parameters, scope, cancellation, port })
       return success(data, warnings)
     },
   })
