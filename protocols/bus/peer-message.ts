@@ -103,12 +103,12 @@ export type PeerView = Readonly<{
   table: Uint8Array | null
 }>
 
-/** How much of its state a peer is asked for. `recent` leaves out the alerts that have not changed for some minutes. */
+/** How much of its state a peer is asked for. `recent` leaves out the entries that have not changed for some minutes. */
 export type GossipPull = 'none' | 'recent' | 'all'
-/** Passes changes between embedded Alertmanagers. */
+/** Passes changes of shared state between nodes (cluster/shared-state/). */
 export type GossipRequest = Readonly<{ kind: 'gossip'; from: NodeId; name: string; parts: readonly StatePart[]; pull: GossipPull }>
 /**
- * `name` is that of the peer; '' if the node has no Alertmanager. `leftInRevision` is the revision of the responder's table, if that lists
+ * `name` is that of the peer; '' if the node lacks this state. `leftInRevision` is the revision of the responder's table, if that lists
  * the requesting node as one that has left. Older versions do not send it.
  */
 export type GossipResponse = Readonly<{ name: string; parts: readonly StatePart[]; leftInRevision?: number }>

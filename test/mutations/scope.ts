@@ -19,7 +19,7 @@ export const mutatedFiles = [
   'src/retention/*.ts',
   // the state of rules
   'src/rules/{alerting-rule,group-records,left-series,records,uptime}.ts',
-  'src/server/rules/rule-store.ts',
+  'src/ruler/rule-store.ts',
   // the pipeline
   'src/alerting/notifying/{decide,ending,group-snapshot,integration-notifier,pipeline,reason}.ts',
   'src/alerting/{notification-log,state-file}.ts',

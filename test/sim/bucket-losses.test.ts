@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { markForDeletion } from '../../src/history/blocks/marks.ts'
 import { isPatch } from '../../src/history/blocks/patches.ts'
-import { StorageVerification } from '../../src/server/storage/verification.ts'
+import { StorageVerification } from '../../src/replication/repair/verification.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'

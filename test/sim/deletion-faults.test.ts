@@ -9,7 +9,7 @@ import { filesBelow } from '../../src/replication/replicas/replica-fetcher.ts'
 import { seal } from '../../src/replication/replicas/sealed-blocks.ts'
 import { directoryOf, makeDurableDirectory, replaceFile } from '../../src/ports/disk.ts'
 import { simulatedRandom } from '../../src/ports/simulated/random.ts'
-import { originOf } from '../../src/server/storage/origin.ts'
+import { originOf } from '../../src/data-directory/origin.ts'
 import { readLedgers } from '../../src/storage/shared/ledger.ts'
 import { Scraped } from '../support/buckets/scraped.ts'
 

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { shardDirectory } from '../../src/storage/shared/shard-files.ts'
-import { shardsOf } from '../../src/server/storage/layout.ts'
+import { shardsOf } from '../../src/data-directory/layout.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { ByteWriter, utf8Text } from '../../src/base/bytes.ts'
 import { encodeLabels } from '../../src/model/label-bytes.ts'

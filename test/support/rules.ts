@@ -8,7 +8,7 @@ import type { Clock } from '../../src/ports/clock.ts'
 import type { Disk } from '../../src/ports/disk.ts'
 import type { RuleStore } from '../../src/rules/environment.ts'
 import { RuleRecords } from '../../src/rules/records.ts'
-import { DurableRuleStore } from '../../src/server/rules/rule-store.ts'
+import { DurableRuleStore } from '../../src/ruler/rule-store.ts'
 
 /** The store of a lone server that has just started. */
 export function startedRuleStore(clock: Clock, disk: Disk): DurableRuleStore {

@@ -41,7 +41,19 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/remote-write': [...belowStorage, 'src/storage/shared'],
   'src/history/service': [...belowStorage, 'src/storage/shared', 'src/storage/main', 'src/query', 'src/history'],
   'src/retention': [...belowStorage, 'src/storage', 'src/history/blocks/remove.ts', 'src/history/coverage.ts'],
-  'src/replication': [...belowStorage, ...services, 'src/documents', 'actors/membership', 'actors/runtime'],
+  'src/replication': [
+    ...belowStorage,
+    ...services,
+    'src/documents',
+    'actors/membership',
+    'actors/runtime',
+    'src/api/prometheus/target-selection.ts',
+  ],
+  'src/data-directory': [...belowStorage, ...services, 'src/replication', 'cluster/embedded/log-format.ts'],
+  'src/ruler': [
+    'src/base', 'src/model', 'src/ports', 'src/promql', 'src/rules', 'src/alerting', 'src/config', 'src/documents', 'src/yaml', 'src/schema',
+    'src/api/prometheus', 'protocols', 'cluster/shared-state', 'actors/membership',
+  ], // prettier-ignore
   'src/access': ['src/base', 'src/model', 'src/ports', 'src/schema', 'src/config', 'src/api/edge'],
   'src/backtest': [...belowStorage, 'src/template', 'src/notifier', 'src/alerting', 'actors'],
   'src/simulation': ['src', 'protocols', 'cluster', 'actors'],
@@ -63,7 +75,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/alerting': ['src/base', 'src/model', 'src/ports', 'src/template', 'protocols'],
   // what is configured is what they send with
   'src/alerting/receivers': ['src/base', 'src/model', 'src/yaml', 'src/ports', 'src/template', 'src/schema', 'src/cloud', 'src/alerting'],
-  'src/incidents': ['src/base', 'src/model', 'src/ports', 'src/template', 'src/rules', 'src/alerting', 'protocols'],
+  'src/incidents': ['src/base', 'src/model', 'src/ports', 'src/template', 'src/rules', 'src/alerting', 'protocols', 'cluster/shared-state'],
   'src/dashboards': ['src/base', 'src/ports', 'src/documents', 'src/yaml', 'protocols/http'],
   'src/tracing': ['src/base', 'src/model', 'src/ports', 'src/config', 'protocols/otlp'],
   'src/pushgateway': ['src/base', 'src/model', 'src/ports', 'protocols/bus', 'protocols/exposition', 'protocols/gob'],
@@ -101,7 +113,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/server': [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/history', 'src/relabel', 'src/template', 'src/discovery',
     'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/pushgateway', 'src/config', 'src/monitors', 'src/dashboards', 'src/documents', 'src/tracing', 'src/yaml', 'src/schema', 'src/cloud', 'src/api', 'protocols', 'cluster', 'actors',
-    'src/pairs', ...services, 'src/replication', 'src/access', 'src/backtest', 'src/incidents',
+    'src/pairs', ...services, 'src/replication', 'src/access', 'src/backtest', 'src/incidents', 'src/ruler', 'src/data-directory',
   ], // prettier-ignore
   // what the server says is all the browser has of it
   'src/ui': ['protocols/http'],
@@ -112,7 +124,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   actors: [
     'src/base', 'src/model', 'src/kernels', 'src/ports', 'src/promql', 'src/tsdb', 'src/relabel', 'src/template', 'src/discovery',
     'src/scrape', 'src/rules', 'src/notifier', 'src/alerting', 'src/schema', 'src/cloud', 'src/config', 'src/documents', 'protocols', 'cluster/ports.ts', 'cluster/placement', 'actors',
-    'cluster/messaging.ts', 'src/storage', 'src/query',
+    'cluster/messaging.ts', 'cluster/gossip', 'cluster/shared-state', 'src/storage', 'src/query',
   ], // prettier-ignore
 }
 const rooms = Object.keys(allowed).sort((a, b) => b.length - a.length)
@@ -165,6 +177,8 @@ it('only the composition root names adapters', () => {
     ([path, imported]) =>
       /^(src\/ports|src\/config|cluster)\/(node|simulated|embedded|nats)\//.test(imported) &&
       !['test', 'src/cli', 'src/server', 'src/simulation', 'src/library'].some((folder) => within(path, folder)) &&
+      // Only an encoding, which the check for newer formats reads
+      imported !== 'cluster/embedded/log-format.ts' &&
       // A backtest runs an Alertmanager on a simulated clock
       !within(path, 'src/backtest') &&
       // Adapters themselves: they open the listeners of HTTP, and connect the libraries for logins

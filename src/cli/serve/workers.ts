@@ -3,7 +3,7 @@ import { workersWithin } from '../../base/memory/memory-budget.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
 import { budgetOf, type Settings } from '../../server/prometheus/settings.ts'
 import type { StorageOptions } from '../../server/storage/storage-options.ts'
-import { readWorkerCount } from '../../server/storage/worker-count.ts'
+import { readWorkerCount } from '../../data-directory/worker-count.ts'
 
 /** `first` is the number that the storage will probably start with, so that their threads can load their code in advance. */
 export function workersOf(flags: Settings['flags'], cores: number): Pick<StorageOptions, 'workers' | 'scaling'> & { first: number } {

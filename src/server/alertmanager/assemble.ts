@@ -1,7 +1,7 @@
 // Builds an Alertmanager from ports: stores, peer and receivers.
 // It uses neither sockets nor files nor clocks directly, so a simulation can run whole clusters.
 import { ActorRuntime } from '../../../actors/runtime/runtime.ts'
-import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
+import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
 import { openPeer } from '../../../cluster/gossip/peer.ts'
 import { DurableAlerts, resolvedKeptMs } from '../../alerting/alerts/durable-alerts.ts'
@@ -31,11 +31,11 @@ import type { Random } from '../../ports/random.ts'
 import type { Sockets } from '../../ports/sockets.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
-import { EmbeddedPeer } from './embedded-peer.ts'
-import { ownAlertmanager, type OwnAlertmanager } from './own-alertmanager.ts'
+import { EmbeddedPeer } from '../../../actors/alertmanager/embedded-peer.ts'
+import { ownAlertmanager, type OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
 import { openConfiguredReceivers, type ReceiverOpening } from './receivers.ts'
 import type { AlertmanagerSettings } from './settings.ts'
-import { storageProblems, type Notices, type StateFileName } from './storage-problems.ts'
+import { storageProblems, type Notices, type StateFileName } from '../../alerting/storage-problems.ts'
 
 export type AlertmanagerPorts = Readonly<{
   clock: Clock

@@ -13,7 +13,7 @@ import { fallbackFiles, withoutFallback } from '../fallback-files.ts'
 import { budgetOf } from '../prometheus/settings.ts'
 import { checkAlertmanagerFiles } from './config-file.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
-import type { OwnAlertmanager } from './own-alertmanager.ts'
+import type { OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
 import { AlertmanagerServer, type Host } from './server.ts'
 import { alertmanagerSettings } from './settings.ts'
 

@@ -12,7 +12,7 @@ import type { DocumentStore } from '../../documents/store.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { printProblem } from '../../schema/problem.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
-import type { Notices } from './storage-problems.ts'
+import type { Notices } from '../../alerting/storage-problems.ts'
 
 export type SavedRoutesDependencies = Readonly<{
   store: DocumentStore

@@ -3,7 +3,7 @@
 //   start: configuration ─▶ silences and notification log ─▶ cluster ─▶ accepts alerts (notifications wait until the cluster has settled) ─▶ listens
 //   stop:  listeners ─▶ running notifications ─▶ files ─▶ cluster
 import { availableParallelism, hostname } from 'node:os'
-import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
+import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import { alertmanagerSurface } from '../../api/alertmanager/alertmanager-api.ts'
 import { hostHandlers } from '../../api/alertmanager/host-handlers.ts'
 import type { Handler, Route } from '../../api/edge/routes.ts'
@@ -51,7 +51,7 @@ import { dialMetrics } from '../connection-metrics.ts'
 import { listenAddresses } from '../listen-addresses.ts'
 import { SavedRoutes } from './saved-routes.ts'
 import type { AlertmanagerSettings } from './settings.ts'
-import type { Notices } from './storage-problems.ts'
+import type { Notices } from '../../alerting/storage-problems.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
 import { requestLimits } from '../request-limits.ts'
 

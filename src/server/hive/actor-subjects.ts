@@ -17,7 +17,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import { labelsToObject, quote } from '../../model/labels.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from '../prometheus/control-backend.ts'
-import type { RequestAll } from './request-everyone.ts'
+import type { RequestAll } from '../../replication/peers/request-everyone.ts'
 
 export type SubjectDependencies = Omit<ControlDependencies, 'request'> &
   Pick<Edge, 'options' | 'logger'> &

@@ -38,7 +38,7 @@ import { repairDirectory, ReplicaRepair } from '../../replication/repair/replica
 import { LossReports } from '../../replication/repair/loss-reports.ts'
 import type { BlockOrigins } from '../../replication/repair/block-origins.ts'
 import { repeatLostDeletions } from '../../replication/replicas/lost-deletions.ts'
-import { originOf } from '../storage/origin.ts'
+import { originOf } from '../../data-directory/origin.ts'
 
 export type MemberStorageDependencies = Readonly<{
   bus: Bus

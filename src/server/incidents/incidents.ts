@@ -1,6 +1,6 @@
 // The record of incidents of a server: its store, the recorder that rules and the embedded Alertmanager call, and the exchange with other
 // nodes. It outlives both of these, so that it gets their first and last facts.
-import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
+import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import { incidentsFile } from '../../../protocols/http/backup-responses.ts'
 import { ClockSteps } from '../../alerting/alerts/clock-steps.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -13,7 +13,7 @@ import { IncidentStore } from '../../incidents/store.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Settings } from '../prometheus/settings.ts'
-import { IncidentExchange } from './exchange.ts'
+import { IncidentExchange } from '../../incidents/exchange.ts'
 
 export type IncidentPorts = Readonly<{
   clock: Clock

@@ -21,7 +21,7 @@ import { rulesBackend, targetsBackend, type ControlDependencies } from './contro
 import { counting, readBackends, type ReadDependencies } from './read-backend.ts'
 import { statusBackend, type StatusDependencies } from './status-backend.ts'
 import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
-import { rulerBackend, type RulerDependencies } from '../rules/ruler.ts'
+import { rulerBackend, type RulerDependencies } from '../../ruler/ruler.ts'
 
 /** Each part of the backend declares what it needs. The members here serve dashboards, or are passed on as they are. */
 export type BackendDependencies = ReadDependencies &

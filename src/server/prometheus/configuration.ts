@@ -8,7 +8,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { finishSteps, type Steps } from '../../base/steps.ts'
 import { pathExists } from '../../ports/node/exists.ts'
 import { decodeText } from '../../base/text-file.ts'
-import { noSeriesLimits, type SeriesLimits } from '../../model/series-limits.ts'
+import { noSeriesLimits } from '../../model/series-limits.ts'
 import { loadSeriesLimits } from '../../config/series-limits-config.ts'
 import { printProblem, type ConfigProblem } from '../../schema/problem.ts'
 import { type ConfigFiles } from '../../config/config-files.ts'
@@ -16,23 +16,11 @@ import { loadConfigSteps, type PrometheusConfig } from '../../config/prometheus-
 import { loadRuleFilesSteps, type KnownRuleFiles } from '../../config/rule-files.ts'
 import { configFeatures, type FeatureName } from '../../config/features.ts'
 import type { PromqlFeatures } from '../../promql/ast.ts'
-import type { RuleGroup } from '../../rules/options.ts'
 import { nodeConfigFiles } from './config-files.ts'
 import { ruleChecks } from './rule-checks.ts'
-import type { TenantLimits } from '../../config/tenant-limits.ts'
+import type { Loaded } from '../../config/loaded.ts'
 
-export type Loaded = Readonly<{
-  config: PrometheusConfig
-  groups: readonly RuleGroup[]
-  ruleFiles: KnownRuleFiles
-  seriesLimits: SeriesLimits
-  tenantLimits?: TenantLimits | undefined
-  warnings: readonly string[]
-  /** The checksum of each file as it was read. The files may have changed since, even before the configuration is applied. */
-  checksums: ReadonlyMap<string, number>
-  /** See `sharedChecksumOf`. */
-  sharedChecksum: number
-}>
+export type { Loaded }
 
 export type LoadSettings = Readonly<{
   configFile: string

@@ -6,7 +6,7 @@ import { selectorsOf } from '../../promql/parse/edit.ts'
 import { parseExpr, parseMetricSelector, printProblem } from '../../promql/parse/parse.ts'
 import { prettyExpr } from '../../promql/pretty.ts'
 import type { QueryLanguage } from '../../api/prometheus/query-routes.ts'
-import { queryParts } from './query-parts.ts'
+import { queryParts } from '../../query/query-parts.ts'
 
 export function queryLanguage(features: PromqlFeatures): QueryLanguage {
   const parse = (query: string): Expr => parsed(query, features)

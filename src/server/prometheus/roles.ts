@@ -40,10 +40,10 @@ import {
   type RolePorts,
 } from './role-parts.ts'
 import type { Discovered } from '../hive/setup-warnings.ts'
-import { ruleSlots } from '../incidents/rule-slots.ts'
-import { DurableRuleStore } from '../rules/rule-store.ts'
+import { ruleSlots } from '../../incidents/rule-slots.ts'
+import { DurableRuleStore } from '../../ruler/rule-store.ts'
 import type { Settings } from './settings.ts'
-import type { RequestOwn } from '../hive/request-everyone.ts'
+import type { RequestOwn } from '../../replication/peers/request-everyone.ts'
 import type { Storage } from '../storage/storage.ts'
 
 /** The node's name on its internal Bus. Nodes of a hive use another Bus among each other. */

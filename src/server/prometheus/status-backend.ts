@@ -20,8 +20,8 @@ import type { Storage } from '../storage/storage.ts'
 import { tsdbStatus } from './cardinality-backend.ts'
 import { targetsBackend, type ControlDependencies } from './control-backend.ts'
 import { counting, type ReadDependencies } from './read-backend.ts'
-import { countRules } from '../rules/rule-limits.ts'
-import { groupsOf, type RulerDependencies } from '../rules/ruler.ts'
+import { countRules } from '../../ruler/rule-limits.ts'
+import { groupsOf, type RulerDependencies } from '../../ruler/ruler.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
 
 export type StatusDependencies = ControlDependencies &

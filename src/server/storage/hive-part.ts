@@ -8,7 +8,7 @@ import type { SeriesHolders } from '../../storage/shared/operations.ts'
 import type { OtherReplicas } from '../../storage/main/other-replicas.ts'
 import type { ReadableLog, StorageWorkers } from '../../storage/main/workers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
-import type { Layout } from './layout.ts'
+import type { Layout } from '../../data-directory/layout.ts'
 
 /**
  * The functions that differ in a hive: all nodes share the log, this node has replicas of some shards,

@@ -8,7 +8,7 @@ import { usefulWorkers, workersForSeries } from '../../storage/main/worker-deman
 import { cycleWorkers, scaleWorkers, type ScalingDependencies } from '../../storage/main/worker-scaling.ts'
 import { snapshotSizes } from '../../storage/shared/shard-files.ts'
 import type { StorageOptions } from './storage-options.ts'
-import { readWorkerCount, writeWorkerCount } from './worker-count.ts'
+import { readWorkerCount, writeWorkerCount } from '../../data-directory/worker-count.ts'
 
 type Ports = Readonly<{ disk: Disk; clock: Clock; compute: Compute; logger: Logger }>
 

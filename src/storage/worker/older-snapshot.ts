@@ -1,5 +1,5 @@
 // Loads a valid snapshot that an older version could not read and renamed to `damaged-snapshot-…`, so that its samples can be recovered
-// (src/server/storage/older-snapshots.ts). It goes into a separate head, and no file is changed.
+// (src/data-directory/older-snapshots.ts). It goes into a separate head, and no file is changed.
 import { PromhiveError } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger.ts'
 import { SampleColumns } from '../../model/samples.ts'

@@ -1,5 +1,5 @@
 // Embedded Alertmanagers without the rest of their servers, in virtual time. test/sim/embedded-alertmanager.test.ts has whole nodes.
-import type { GossipHive } from '../../../cluster/gossip/hive-peer.ts'
+import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import type { ClusterTable, NodeState } from '../../../protocols/bus/cluster-table.ts'
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'

@@ -11,7 +11,7 @@ import { channels, statusSubject } from '../../../protocols/bus/control.ts'
 import { documentSubjects, subjects } from '../../../protocols/bus/subjects.ts'
 import { documentKinds } from '../../../src/documents/kinds.ts'
 import { peerOperations } from '../../../src/replication/peers/peer-responder.ts'
-import { requestEveryone } from '../../../src/server/hive/request-everyone.ts'
+import { requestEveryone } from '../../../src/replication/peers/request-everyone.ts'
 import { operations } from '../../../src/storage/shared/operations.ts'
 import { repairOperations } from '../../../src/storage/shared/repair-operations.ts'
 

@@ -5,7 +5,7 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedNats } from '../../../cluster/simulated/nats.ts'
 import { channels } from '../../../protocols/bus/control.ts'
 import { countTargets, countTargetsOnce } from '../../../src/api/prometheus/target-selection.ts'
-import { requestEveryone } from '../../../src/server/hive/request-everyone.ts'
+import { requestEveryone } from '../../../src/replication/peers/request-everyone.ts'
 
 it('status pages show the targets and groups of all nodes, each once, and go on without an unresponsive one', async () => {
   const clock = simulatedClock(1e12)

@@ -7,7 +7,7 @@ import { eventsMax, mergeIncidents } from '../../../src/incidents/incident.ts'
 import { IncidentStore } from '../../../src/incidents/store.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { IncidentExchange } from '../../../src/server/incidents/exchange.ts'
+import { IncidentExchange } from '../../../src/incidents/exchange.ts'
 import { incidentRecord, pageEvent } from '../../support/paging/incident-records.ts'
 import { repetitions } from '../../support/long-tests.ts'
 

@@ -6,7 +6,7 @@ import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
 import { prettyExpr } from '../../../src/promql/pretty.ts'
 import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
-import { queryParts } from '../../../src/server/prometheus/query-parts.ts'
+import { queryParts } from '../../../src/query/query-parts.ts'
 
 const joined = (count, operand, separator) => Array.from({ length: count }, (_, i) => operand(i)).join(separator)
 /** Chains in parentheses, which are joined by the same operator. */

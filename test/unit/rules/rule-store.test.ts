@@ -7,7 +7,7 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { DurableRuleStore } from '../../../src/server/rules/rule-store.ts'
+import { DurableRuleStore } from '../../../src/ruler/rule-store.ts'
 import { holdWrites } from '../../support/failures/held-writes.ts'
 
 const startMs = 1_000_000

@@ -1,6 +1,6 @@
 // The sentences of Explain, and the numbers in a graph's legend.
 import { expect, it } from 'vitest'
-import { queryParts } from '../../../src/server/prometheus/query-parts.ts'
+import { queryParts } from '../../../src/query/query-parts.ts'
 import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { parseExpr } from '../../../src/promql/parse/parse.ts'
 import { columnFormat } from '../../../src/ui/graphs/values.ts'

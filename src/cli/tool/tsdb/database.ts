@@ -16,7 +16,7 @@ import { mergeInto } from '../../../tsdb/query/merged-source.ts'
 import { importHead } from '../../../tsdb/wal-import/import-head.ts'
 import type { Decompressors } from '../../../tsdb/wal-import/log.ts'
 import { wholeBlocks } from '../../../tsdb/wal-import/whole-blocks.ts'
-import { isTakenOver } from '../../../server/storage/takeover.ts'
+import { isTakenOver } from '../../../data-directory/takeover.ts'
 import { namesOfFiles, OwnHead } from './head.ts'
 
 const cacheBytes = 64 << 20

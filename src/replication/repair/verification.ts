@@ -1,5 +1,5 @@
 // One node's part of `promhive cluster verify`. It runs in the background, because it may take longer than any request may.
-import type { ReplicaRepair } from '../../replication/repair/replica-repair.ts'
+import type { ReplicaRepair } from './replica-repair.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { printLoss } from '../../storage/shared/losses.ts'
 import { repairOperations } from '../../storage/shared/repair-operations.ts'

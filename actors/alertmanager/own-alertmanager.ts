@@ -1,10 +1,10 @@
 // The embedded Alertmanager as the rules of its server see it.
-import { hasEnded } from '../../alerting/alerts/versions.ts'
-import type { Logger } from '../../base/logger.ts'
-import { momentOf } from '../../model/moment.ts'
-import type { OutgoingAlert } from '../../notifier/alert.ts'
-import type { StoredAlerts } from '../../rules/environment.ts'
-import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
+import { hasEnded } from '../../src/alerting/alerts/versions.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import { momentOf } from '../../src/model/moment.ts'
+import type { OutgoingAlert } from '../../src/notifier/alert.ts'
+import type { StoredAlerts } from '../../src/rules/environment.ts'
+import type { Alertmanager } from './alertmanager.ts'
 import type { EmbeddedPeer } from './embedded-peer.ts'
 
 export type OwnAlertmanager = StoredAlerts &

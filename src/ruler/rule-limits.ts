@@ -1,9 +1,9 @@
 // Applies the limits of tenants to their rules. Saved groups are checked before they are stored, but PrometheusRules exist before the
 // server sees them, so those that exceed a limit are left out.
-import { limitOfTenant, type TenantLimit, type TenantLimits } from '../../config/tenant-limits.ts'
-import { printDuration } from '../../model/duration.ts'
-import { compareText, labelValue, quote } from '../../model/labels.ts'
-import type { RuleGroup } from '../../rules/options.ts'
+import { limitOfTenant, type TenantLimit, type TenantLimits } from '../config/tenant-limits.ts'
+import { printDuration } from '../model/duration.ts'
+import { compareText, labelValue, quote } from '../model/labels.ts'
+import type { RuleGroup } from '../rules/options.ts'
 
 export const countRules = (groups: readonly RuleGroup[]): number => groups.reduce((sum, { rules }) => sum + rules.length, 0)
 

@@ -7,17 +7,24 @@
 //   … and unknown series were deleted   ─▶ the blocks are put in ‹data›/promhive/recovered/, because serving them could undo a deletion
 //
 // The file is removed last, and the names of the blocks depend only on it, so a crash at any point is followed by the same steps.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { finishSteps } from '../../base/steps.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
-import { BlockCut } from '../../storage/worker/block-cut.ts'
-import { BlockMetrics } from '../../storage/worker/block-metrics.ts'
-import { SetAsideSnapshot, type ShardLog } from '../../storage/worker/older-snapshot.ts'
-import { newestSnapshotOffset, setAsideNames, shardDirectory, takeBackSnapshot } from '../../storage/shared/shard-files.ts'
-import type { StorageOptions } from './storage-options.ts'
-import { loadManifest } from '../../storage/shared/manifest-file.ts'
+import { messageOf } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { finishSteps } from '../base/steps.ts'
+import type { Clock } from '../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
+import { BlockCut } from '../storage/worker/block-cut.ts'
+import { BlockMetrics } from '../storage/worker/block-metrics.ts'
+import { SetAsideSnapshot, type ShardLog } from '../storage/worker/older-snapshot.ts'
+import { newestSnapshotOffset, setAsideNames, shardDirectory, takeBackSnapshot } from '../storage/shared/shard-files.ts'
+import { loadManifest } from '../storage/shared/manifest-file.ts'
+
+type RecoveryOptions = Readonly<{
+  dataDirectory: string
+  samplesPerChunk: number
+  chunkRangeMs: number
+  blockSegmentBytesMax: number
+  forgetsChunks?: boolean | undefined
+}>
 
 export type RecoveryDependencies = Readonly<{
   disk: Disk
@@ -29,7 +36,7 @@ export type RecoveryDependencies = Readonly<{
 }>
 
 /** To be called before the storage workers start. A failure, such as a full disk, is logged and leaves the files for the next start. */
-export async function recoverSnapshots(options: StorageOptions, shards: readonly number[], given: RecoveryDependencies): Promise<void> {
+export async function recoverSnapshots(options: RecoveryOptions, shards: readonly number[], given: RecoveryDependencies): Promise<void> {
   for (const shard of shards) {
     try {
       await recoverShard(options, shard, given)
@@ -42,7 +49,7 @@ export async function recoverSnapshots(options: StorageOptions, shards: readonly
   }
 }
 
-async function recoverShard(options: StorageOptions, id: number, dependencies: RecoveryDependencies): Promise<void> {
+async function recoverShard(options: RecoveryOptions, id: number, dependencies: RecoveryDependencies): Promise<void> {
   const { disk, logger, log } = dependencies
   const { dataDirectory, samplesPerChunk, chunkRangeMs } = options
   const directory = shardDirectory(dataDirectory, id)
@@ -72,7 +79,7 @@ async function recoverShard(options: StorageOptions, id: number, dependencies: R
 }
 
 async function writeBlocks(
-  { dataDirectory, chunkRangeMs, blockSegmentBytesMax: segmentBytesMax }: StorageOptions,
+  { dataDirectory, chunkRangeMs, blockSegmentBytesMax: segmentBytesMax }: RecoveryOptions,
   snapshot: SetAsideSnapshot,
   continuing: ShardLog | null,
   { disk, clock, logger, log, hive }: RecoveryDependencies,

@@ -2,8 +2,8 @@
 // exchanged as a whole, nodes send only a digest of two or three KiB, and then pull the incidents of the buckets that differ.
 //
 //   digest ─▶ for each bucket with another sum: pull with the known checksums ─▶ up to 1 MiB of other incidents ─▶ merge ─▶ again
-import { HivePeer, type GossipHive } from '../../../cluster/gossip/hive-peer.ts'
-import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
+import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
+import { nodeOf } from '../../protocols/bus/cluster-table.ts'
 import {
   checksumOf,
   decodeFrame,
@@ -11,15 +11,15 @@ import {
   framesIn,
   type IncidentDigest,
   type IncidentPull,
-} from '../../../protocols/bus/incident-records.ts'
-import { recordFormats } from '../../../protocols/bus/older-members.ts'
-import type { GossipRequest, GossipResponse } from '../../../protocols/bus/peer-message.ts'
-import type { GossipedState } from '../../alerting/state-options.ts'
-import { messageOf } from '../../base/errors.ts'
-import { takeSlices } from '../../base/slices.ts'
-import type { Steps } from '../../base/steps.ts'
-import type { IncidentStore } from '../../incidents/store.ts'
-import type { NodeId } from '../../model/ids.ts'
+} from '../../protocols/bus/incident-records.ts'
+import { recordFormats } from '../../protocols/bus/older-members.ts'
+import type { GossipRequest, GossipResponse } from '../../protocols/bus/peer-message.ts'
+import type { GossipedState } from '../alerting/state-options.ts'
+import { messageOf } from '../base/errors.ts'
+import { takeSlices } from '../base/slices.ts'
+import type { Steps } from '../base/steps.ts'
+import type { IncidentStore } from './store.ts'
+import type { NodeId } from '../model/ids.ts'
 
 const pullKey = 'pull'
 /** The name of a peer says whether its node has an embedded Alertmanager. */

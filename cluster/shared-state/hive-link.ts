@@ -1,4 +1,4 @@
-// The connection of an embedded Alertmanager to that of one other node. Changes are pushed in order, one request at a time. After a failure
+// The connection of a `HivePeer` to its counterpart on one other node. Changes are pushed in order, one request at a time. After a failure
 // they are dropped, and the next successful request exchanges the whole states instead.
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
@@ -17,7 +17,7 @@ const requestBytesMax = 4 << 20
 const queuedBytesMax = 64 << 20
 
 export class HiveLink {
-  /** `absent`: the node has no embedded Alertmanager. */
+  /** `absent`: the node does not keep these states, for example because it has no embedded Alertmanager. */
   state: 'up' | 'down' | 'absent' = 'down'
   /** The other peer's name, while the link is up. */
   name = ''

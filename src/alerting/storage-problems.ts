@@ -1,5 +1,5 @@
 // Reports state files that cannot be written, in a metric and in a notice of the web application.
-import type { MetricsRegistry } from '../../base/metrics.ts'
+import type { MetricsRegistry } from '../base/metrics.ts'
 
 /** Messages that the web application shows above every page. */
 export type Notices = Readonly<{ add: (text: string, details?: readonly string[]) => void; remove: (text: string) => void }>

@@ -1,10 +1,10 @@
 // ‹data›/promhive/workers.json: the number of storage workers that the node last needed, with which it starts again. A node that has never
 // needed more than one has no such file. It is only a hint, so any problem with it counts as one worker.
-import { messageOf } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { count, object } from '../../base/shape.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { readState, writeState } from '../../ports/state-file.ts'
+import { messageOf } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { count, object } from '../base/shape.ts'
+import type { Disk } from '../ports/disk.ts'
+import { readState, writeState } from '../ports/state-file.ts'
 
 const format = { shape: object({ workers: count }) }
 const pathOf = (dataDirectory: string): string => `${dataDirectory}/promhive/workers.json`

@@ -1,20 +1,20 @@
 // Passes a storage's external labels, id and ledger on to the one that is made from its blocks (src/storage/shared/origin-file.ts).
-import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
-import { silentLogger, type Logger } from '../../base/logger.ts'
-import type { Clock } from '../../ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
-import type { LogAppender } from '../../storage/main/appender.ts'
-import { readLedgers, recordOnly, requestsOf } from '../../storage/shared/ledger.ts'
-import type { SeriesHolders } from '../../storage/shared/operations.ts'
-import { readOrigin, writeOrigin } from '../../storage/shared/origin-file.ts'
+import type { StorageOrigin } from '../../protocols/bus/peer-message.ts'
+import { silentLogger, type Logger } from '../base/logger.ts'
+import type { Clock } from '../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
+import type { LogAppender } from '../storage/main/appender.ts'
+import { readLedgers, recordOnly, requestsOf } from '../storage/shared/ledger.ts'
+import type { SeriesHolders } from '../storage/shared/operations.ts'
+import { readOrigin, writeOrigin } from '../storage/shared/origin-file.ts'
 import {
   identityOfOrigin,
   noIdentity,
   readIdentityFile,
   writeIdentityFile,
   type StoredIdentity,
-} from '../../history/identity/identity-file.ts'
-import { messageOf } from '../../base/errors.ts'
+} from '../history/identity/identity-file.ts'
+import { messageOf } from '../base/errors.ts'
 
 type Files = Readonly<{ disk: Disk; dataDirectory: string }>
 

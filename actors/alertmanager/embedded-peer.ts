@@ -4,18 +4,18 @@
 //   alerts are renewed   until the server's rules run, and while a node that may be evaluating rules cannot be reached
 //
 // If --alertmanager.cluster.listen-address is set too, a node has the same name in both clusters, and their members form one order.
-import { HivePeer, type GossipHive } from '../../../cluster/gossip/hive-peer.ts'
-import { gossipGauges } from '../../../cluster/gossip/metrics.ts'
-import { newName } from '../../../cluster/gossip/peer.ts'
-import type { DurableAlerts } from '../../alerting/alerts/durable-alerts.ts'
-import { lonePeer, type Member, type Peer } from '../../alerting/shared-state.ts'
-import type { GossipedState } from '../../alerting/state-options.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { MetricsRegistry } from '../../base/metrics.ts'
-import { compareText } from '../../model/labels.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
-import type { Random } from '../../ports/random.ts'
-import type { Notices } from './storage-problems.ts'
+import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
+import { gossipGauges } from '../../cluster/gossip/metrics.ts'
+import { newName } from '../../cluster/gossip/peer.ts'
+import type { DurableAlerts } from '../../src/alerting/alerts/durable-alerts.ts'
+import { lonePeer, type Member, type Peer } from '../../src/alerting/shared-state.ts'
+import type { GossipedState } from '../../src/alerting/state-options.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { MetricsRegistry } from '../../src/base/metrics.ts'
+import { compareText } from '../../src/model/labels.ts'
+import type { Clock, Timer } from '../../src/ports/clock.ts'
+import type { Random } from '../../src/ports/random.ts'
+import type { Notices } from '../../src/alerting/storage-problems.ts'
 
 export type EmbeddedPeerDependencies = Readonly<{
   /** The peer in Alertmanager's own protocol, or `lonePeer`. */
@@ -71,6 +71,7 @@ export class EmbeddedPeer implements Peer {
   start(alerts: DurableAlerts, others: readonly GossipedState[]): void {
     const { gossip, hive, clock, metrics } = this.#deps
     this.#alerts = alerts
+    // Names sort by the start of the process, so a node that restarts becomes the last to notify, and the first one rarely changes
     const peer = (this.#hive = hive && new HivePeer(this.name, hive, [alerts, ...others], clock))
     if (peer !== null && gossip === lonePeer) {
       const counts = { members: () => this.members().length, failed: () => this.missing().length, queued: () => peer.queued }

@@ -1,11 +1,10 @@
-// Makes the embedded Alertmanagers of a hive one cluster. The hive's table lists the members, and they use its authenticated HTTP route, so
-// they need neither NATS nor a port of their own. Alertmanager's protocol (peer.ts) would need both a port and a second membership.
+// Shares state between the nodes of a hive. The embedded Alertmanager, the records of rules and the incidents each have a peer on every
+// node. The hive's table lists the members, and they use its authenticated HTTP route, so they need neither NATS nor a port of their own.
+// Alertmanager's protocol (cluster/gossip/) would need both a port and a second membership.
 //
 //   a state changes ─▶ pushed to every node          all states ◀── exchanged after a failure, and with one node every minute ──▶
 //
-// Names sort by the start of the process, so a node that restarts becomes the last to notify, and the first one rarely changes.
-//
-// State is accepted only from members. The others do not remember resolutions for a node that has left, so its alerts would fire again.
+// State is accepted only from members. The others do not remember deletions for a node that has left, so it would bring entries back.
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { GossipPull, GossipRequest, GossipResponse } from '../../protocols/bus/peer-message.ts'
@@ -14,9 +13,9 @@ import type { NodeId } from '../../src/model/ids.ts'
 import { compareText } from '../../src/model/labels.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import { HiveLink } from './hive-link.ts'
-import type { SharedState } from './peer.ts'
+import type { SharedState } from './state.ts'
 
-/** What an embedded Alertmanager needs from its node. */
+/** What a peer needs from its node. */
 export type GossipHive = Readonly<{
   membership: Readonly<{
     number: NodeId
@@ -74,7 +73,7 @@ export class HivePeer {
     this.poll()
   }
 
-  /** False once the node has been drained or superseded. The others then ignore it, so it must not notify. */
+  /** False once the node has been drained or superseded. The others then ignore it, so it must not act on its states. */
   get isMember(): boolean {
     return this.#hive.membership.fence === null && !this.#hasLeft && !this.#hadLeft
   }
@@ -111,7 +110,7 @@ export class HivePeer {
     return this.#links.values().reduce((sum, link) => sum + link.queued, 0)
   }
 
-  /** The peers that respond, and this one. */
+  /** The peers that respond, and this one, sorted by name. */
   members(): { name: string; address: string }[] {
     const others = this.#linksThatAre('up').map(([node, { name }]) => ({ name, address: this.#addressOf(node) }))
     return [...others, { name: this.name, address: this.#addressOf(this.#hive.membership.number) }].sort((a, b) =>
@@ -178,7 +177,7 @@ export class HivePeer {
   }
 
   #respond({ from, name, parts, pull }: GossipRequest): GossipResponse {
-    if (this.#isClosed) throw new PromhiveError('UNAVAILABLE', 'the Alertmanager of this node has stopped')
+    if (this.#isClosed) throw new PromhiveError('UNAVAILABLE', 'this node has stopped sharing its state')
     if (!this.#links.has(from) || this.#hasLeft !== this.#hadLeft) this.#followTable()
     this.#merge(from, parts)
     const link = this.#links.get(from)

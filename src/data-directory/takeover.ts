@@ -5,22 +5,22 @@
 //   wbl/ chunks_head/   all late samples ───────────────────────┴▶ appender ─▶ log          promhive/takeover.json: which files were read
 //
 //   takeover.json   {"version":2,"head":"‹names and sizes›","crc":‹CRC32C of that text›}      version 1 has no checksum
-import { timeText } from '../../api/prometheus/time-text.ts'
-import type { Logger } from '../../base/logger.ts'
-import type { Appender, ExemplarSample, HistogramSample, SeriesHandle } from '../../model/appender.ts'
-import type { Labels } from '../../model/labels.ts'
-import { SampleColumns } from '../../model/samples.ts'
-import { isStaleAt } from '../../model/staleness.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { openBlocks } from '../../tsdb/block/directory.ts'
-import { blockHints, type BlockMeta } from '../../tsdb/block/meta.ts'
-import { PageCache } from '../../tsdb/block/pages.ts'
-import { hasHead, importHead, type HeadSink } from '../../tsdb/wal-import/import-head.ts'
-import { logSegments, segmentPaths, type Decompressors } from '../../tsdb/wal-import/log.ts'
-import { wholeBlocks } from '../../tsdb/wal-import/whole-blocks.ts'
+import { momentOf, printMoment } from '../model/moment.ts'
+import type { Logger } from '../base/logger.ts'
+import type { Appender, ExemplarSample, HistogramSample, SeriesHandle } from '../model/appender.ts'
+import type { Labels } from '../model/labels.ts'
+import { SampleColumns } from '../model/samples.ts'
+import { isStaleAt } from '../model/staleness.ts'
+import type { Disk } from '../ports/disk.ts'
+import { openBlocks } from '../tsdb/block/directory.ts'
+import { blockHints, type BlockMeta } from '../tsdb/block/meta.ts'
+import { PageCache } from '../tsdb/block/pages.ts'
+import { hasHead, importHead, type HeadSink } from '../tsdb/wal-import/import-head.ts'
+import { logSegments, segmentPaths, type Decompressors } from '../tsdb/wal-import/log.ts'
+import { wholeBlocks } from '../tsdb/wal-import/whole-blocks.ts'
 import { takeoverVersion } from './newer-formats.ts'
-import { fail, object, text } from '../../base/shape.ts'
-import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
+import { fail, object, text } from '../base/shape.ts'
+import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
 
 /** During the takeover, this module decides how late samples may be. */
 export type TakeoverAppender = Appender & { outOfOrderWindowMs: number }
@@ -64,7 +64,7 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
   }
   if (record.head === head) return null
   const { fromMs, blocks, lateSamples } = newestBlockEnd(disk, dataDirectory, decompress)
-  logger.info({ blocks, from: fromMs === -Infinity ? 'the start' : timeText(fromMs) }, 'Taking over the head of a Prometheus')
+  logger.info({ blocks, from: fromMs === -Infinity ? 'the start' : printMoment(momentOf(fromMs)) }, 'Taking over the head of a Prometheus')
   const gathered = new GatheredBatch(appender)
   const sliceMs = Math.max(chunkRangeMs / 2, sliceMsMin)
   const steps = importHead(disk, dataDirectory, decompress, gathered, { fromMs, sliceMs })

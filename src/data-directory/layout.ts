@@ -1,11 +1,11 @@
 // ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run ended in order.
-import { PromhiveError } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger.ts'
-import { count, fail, flag, integer, object, text, withDefault } from '../../base/shape.ts'
-import type { Disk } from '../../ports/disk.ts'
-import { listNumbered } from '../../ports/foreign-files.ts'
+import { PromhiveError } from '../base/errors.ts'
+import type { Logger } from '../base/logger.ts'
+import { count, fail, flag, integer, object, text, withDefault } from '../base/shape.ts'
+import type { Disk } from '../ports/disk.ts'
+import { listNumbered } from '../ports/foreign-files.ts'
 import { layoutVersion, neededVersion } from './newer-formats.ts'
-import { readState, writeState, type StateFormat } from '../../ports/state-file.ts'
+import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
 
 const layoutShape = object({
   version: (value, path): number =>

@@ -1,0 +1,19 @@
+// A server's configuration, with all files that it refers to.
+import type { SeriesLimits } from '../model/series-limits.ts'
+import type { RuleGroup } from '../rules/options.ts'
+import type { PrometheusConfig } from './prometheus-config.ts'
+import type { KnownRuleFiles } from './rule-files.ts'
+import type { TenantLimits } from './tenant-limits.ts'
+
+export type Loaded = Readonly<{
+  config: PrometheusConfig
+  groups: readonly RuleGroup[]
+  ruleFiles: KnownRuleFiles
+  seriesLimits: SeriesLimits
+  tenantLimits?: TenantLimits | undefined
+  warnings: readonly string[]
+  /** The checksum of each file as it was read. The files may have changed since, even before the configuration is applied. */
+  checksums: ReadonlyMap<string, number>
+  /** See `sharedChecksumOf` in src/server/prometheus/configuration.ts. */
+  sharedChecksum: number
+}>
