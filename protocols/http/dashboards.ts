@@ -57,6 +57,7 @@ export type QueryData = Readonly<{
   /** The form of the result: `table` has a row for each series, `heatmap` has buckets. */
   format: string
   isHidden: boolean
+  showsExemplars?: boolean
 }>
 
 export type LinkData = Readonly<{
@@ -152,6 +153,7 @@ export type PanelOptions = Readonly<{
   graphMode?: string
   textMode?: string
   legend?: Readonly<{ isShown: boolean; mode: string; placement: string; calcs: readonly string[] }>
+  /** A column of the table, or of the legend. */
   sortBy?: Readonly<{ name: string; isDescending: boolean }>
   footer?: Readonly<{ reducer: string; fields: readonly string[] }>
   hidesHeader?: boolean
@@ -169,6 +171,8 @@ export type PanelOptions = Readonly<{
   showValue?: string
   mergesValues?: boolean
   xField?: string
+  /** A bar chart reduces each series to one bar, as old graphs do whose x axis has the series. */
+  hasBarPerSeries?: boolean
 }>
 
 export type PanelData = Readonly<{

@@ -197,3 +197,8 @@ export type AlertCounts = Readonly<{
   /** The number of the hive's nodes that are not heard from. */
   nodesSilent: number
 }>
+
+export type ExemplarsData = readonly Readonly<{
+  seriesLabels: LabelMap
+  exemplars: readonly Readonly<{ labels: LabelMap; value: string; timestamp: number }>[]
+}>[]

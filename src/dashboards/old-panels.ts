@@ -63,6 +63,8 @@ function polygons(panel: Json): Json {
   }
 }
 
+const legendHeadings = new Map(Object.entries({ min: 'Min', max: 'Max', avg: 'Mean', current: 'Last *', total: 'Total' }))
+
 function graph(panel: Json): Json {
   const [left = {}, right = {}] = recordsOf(panel['yaxes'])
   const legend = recordOf(panel['legend'])
@@ -81,6 +83,7 @@ function graph(panel: Json): Json {
     spanNulls: panel['nullPointMode'] === 'connected',
     ...(thresholds.length > 0 && { thresholdsStyle: { mode: thresholdsStyle(thresholds) } }),
   }
+  const sortBy = legendHeadings.get(textOf(legend['sort']))
   const calcs = ['min', 'max', 'avg', 'current', 'total'].filter((name) => legend[name] === true).map((name) => reducers[name])
   return {
     ...panel,
@@ -103,7 +106,9 @@ function graph(panel: Json): Json {
         displayMode: legend['alignAsTable'] === true ? 'table' : 'list',
         placement: legend['rightSide'] === true ? 'right' : 'bottom',
         calcs: legend['values'] === true ? calcs : [],
+        ...(sortBy !== undefined && { sortBy, sortDesc: legend['sortDesc'] === true }),
       },
+      ...(mode === 'series' && { oldSeriesAxis: true }),
       reduceOptions: { calcs: [reducerOf(textsOf(recordOf(panel['xaxis'])['values'])[0], 'lastNotNull')] },
     },
   }

@@ -168,6 +168,7 @@ function queriesOf(
         isRange: !isInstant || target['range'] === true,
         format: textOf(target['format'], 'time_series'),
         isHidden: target['hide'] === true,
+        ...(target['exemplar'] === true && { showsExemplars: true }),
       },
     ]
   })
@@ -200,6 +201,7 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
         placement: textOf(legend['placement'], 'bottom'),
         calcs: textsOf(legend['calcs']),
       },
+      sortBy: textOf(legend['sortBy']) === '' ? undefined : { name: textOf(legend['sortBy']), isDescending: legend['sortDesc'] === true },
     }),
     ...(kind === 'table' && {
       sortBy: sort === undefined ? undefined : { name: textOf(sort['displayName']), isDescending: sort['desc'] === true },
@@ -226,7 +228,12 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
       limit: numberOf(options['maxItems']) ?? undefined,
     }),
     ...(kind === 'alerts' && { search: text(options['alertName'] ?? options['alertInstanceLabelFilter']) }),
-    ...(kind === 'columns' && { stacking: text(options['stacking']), xField: text(options['xField']) }),
+    ...(kind === 'columns' && {
+      stacking: text(options['stacking']),
+      xField: text(options['xField']),
+      showValue: text(options['showValue']),
+      hasBarPerSeries: options['oldSeriesAxis'] === true || undefined,
+    }),
     ...(kind === 'timeline' && {
       showValue: text(options['showValue']),
       mergesValues: panel['type'] === 'state-timeline' && options['mergeValues'] !== false,

@@ -5,6 +5,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { eventually, expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
 import { Exporter } from '../support/exporter.ts'
 import { freePort, missingPrograms, until } from '../support/processes.ts'
+import { chartsDashboard, exemplarsDashboard, exemplarsPage } from '../support/dashboards/charts.ts'
 import { detailedDashboard } from '../support/dashboards/samples.ts'
 import { ServerHome } from '../support/server.ts'
 
@@ -22,7 +23,7 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
   const start = async () => (server = await home.start(`--web.dashboards=${join(home.path, 'boards')}`))
 
   beforeAll(async () => {
-    exporter = await Exporter.text(() => `stock 5\n${exposed}`)
+    exporter = await Exporter.text(() => `${exemplarsPage}stock 5\n${exposed}# EOF\n`, 'application/openmetrics-text; version=1.0.0')
     const listen = `127.0.0.1:${await freePort()}`
     const jobs = Object.entries({ shop: exporter.address, self: listen })
     home = new ServerHome({
@@ -35,9 +36,11 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
       files: {
         'rules.yml': 'groups: [{ name: g, rules: [{ alert: LowStock, expr: stock < 9, labels: { severity: warning } }] }]',
         'boards/hosts.json': JSON.stringify(hostsDashboard),
+        'boards/charts.json': JSON.stringify(chartsDashboard),
+        'boards/exemplars.json': JSON.stringify(exemplarsDashboard),
         'boards/details.json': JSON.stringify(detailedDashboard),
       },
-      flags: ['--storage.workers=1'],
+      flags: ['--storage.workers=1', '--enable-feature=exemplar-storage'],
     })
     await start()
     browser = await startBrowser()
@@ -64,6 +67,34 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     const { y } = await element.boundingBox()
     return y >= 0 && y < 200
   }
+
+  it('draws a bar for each day, row or series, and sorts legends', async () => {
+    await open('d/charts?timezone=utc')
+    const barsOf = async (title) => (await tile(title).getByRole('img', { name: 'Bar chart' }).getAttribute('aria-label')).split('. ')[1]
+    expect(await barsOf('By day')).toBe('2026-03-10: 71; 2026-03-11: 78; 2026-03-12: 85')
+    expect(await barsOf('Stacked')).toBe('2026-03-10: 30, 20, 10; 2026-03-11: 30, 20, 11; 2026-03-12: 30, 20, 12')
+    expect(await barsOf('Rows')).toBe('a: 12; b: 30; c: 20')
+    expect(await barsOf('Old series')).toBe('a: 33; b: 90; c: 60')
+    expect(await tile('Horizontal').locator('[data-value] b').allTextContents()).toEqual(['71', '78', '85'])
+    const namesIn = (title) => tile(title).locator('[aria-pressed]').allTextContents()
+    await eventually(() => namesIn('Sorted')).toEqual(['b', 'c', 'a'])
+    await eventually(() => namesIn('Old sorted')).toEqual(['a', 'c', 'b'])
+    await tile('Sorted').getByRole('button', { name: 'Last' }).click()
+    await eventually(() => namesIn('Sorted')).toEqual(['a', 'c', 'b'])
+    await tile('Grouped').locator('.u-over').hover()
+    expect(await page.getByRole('tooltip').textContent()).toBe('2026-03-11b30c20a11')
+    await screenshot(page, 'bar-charts')
+  })
+
+  it('shows exemplars with their labels and links, where a query asks for them', async () => {
+    await until('a sample before the last step', async () => (await server.value('count(wait_bucket offset 3s)')) === 3, 60_000)
+    await open('d/exemplars')
+    await tile('Buckets').getByRole('button', { name: 'Exemplar: 0.75' }).first().waitFor()
+    await tile('Latency').getByRole('button', { name: 'Exemplar: 750 ms' }).first().click()
+    expect(await page.getByRole('link', { name: 'Trace' }).getAttribute('href')).toBe('https://example.org/4bf92f35')
+    expect(await tile('Without').getByRole('button', { name: 'Exemplar' }).count()).toBe(0)
+    await screenshot(page, 'exemplars')
+  })
 
   it('follows data links, filters tables, and searches a long variable', async () => {
     await open()

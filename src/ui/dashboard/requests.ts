@@ -1,9 +1,9 @@
 // Sends the queries of all panels: at most six at a time, equal ones only once. Queries that no panel needs any more are cancelled.
 import { callApi, type Parameters } from '../server/api.ts'
 import type { PanelRequest } from './queries.ts'
-import type { QueryData } from '../../../protocols/http/prometheus-responses.ts'
+import type { ExemplarsData, QueryData } from '../../../protocols/http/prometheus-responses.ts'
 
-export type QueryResponse = Readonly<{ data: QueryData; warnings: readonly string[] }>
+export type QueryResponse<T = QueryData> = Readonly<{ data: T; warnings: readonly string[] }>
 
 type Request = {
   key: string
@@ -11,7 +11,7 @@ type Request = {
   parameters: Parameters
   users: number
   own: AbortController
-  answer: Promise<QueryResponse>
+  answer: Promise<QueryResponse<unknown>>
   start: () => void
 }
 
@@ -27,9 +27,10 @@ let running = 0
 const linesMax = '1000'
 const rowsMax = '5000'
 
+const seconds = (ms: number): string => String(ms / 1000)
+
 export function responseOf(request: PanelRequest, signal: AbortSignal): Promise<QueryResponse> {
   const { kind, expr, startMs, endMs, stepMs } = request
-  const seconds = (ms: number): string => String(ms / 1000)
   return kind === 'range'
     ? shared(
         'api/v1/query_range',
@@ -39,7 +40,15 @@ export function responseOf(request: PanelRequest, signal: AbortSignal): Promise<
     : shared('api/v1/query', { query: expr, time: seconds(endMs), limit: rowsMax }, signal)
 }
 
-function shared(path: string, parameters: Parameters, signal: AbortSignal): Promise<QueryResponse> {
+/** The range of a request ends at a whole step, before the newest exemplars. There is no data if the expression selects no series. */
+export const exemplarsOf = ({ expr, startMs, endMs, stepMs }: PanelRequest, signal: AbortSignal) =>
+  shared<ExemplarsData | undefined>(
+    'api/v1/query_exemplars',
+    { query: expr, start: seconds(startMs), end: seconds(endMs + stepMs) },
+    signal,
+  )
+
+function shared<T>(path: string, parameters: Parameters, signal: AbortSignal): Promise<QueryResponse<T>> {
   const key = `${path} ${JSON.stringify(parameters)}`
   const request = requests.get(key) ?? begin(key, path, parameters)
   request.users++
@@ -51,7 +60,8 @@ function shared(path: string, parameters: Parameters, signal: AbortSignal): Prom
     }
     if (signal.aborted) return leave()
     signal.addEventListener('abort', leave, { once: true })
-    request.answer.then(resolve, reject).finally(() => signal.removeEventListener('abort', leave)) // prettier-ignore
+    const answer = request.answer as Promise<QueryResponse<T>>
+    answer.then(resolve, reject).finally(() => signal.removeEventListener('abort', leave)) // prettier-ignore
   })
 }
 
@@ -64,12 +74,12 @@ function end(request: Request): void {
 
 function begin(key: string, path: string, parameters: Parameters): Request {
   const own = new AbortController()
-  const { promise, resolve, reject } = Promise.withResolvers<QueryResponse>()
+  const { promise, resolve, reject } = Promise.withResolvers<QueryResponse<unknown>>()
   // Each waiting panel gets the error
   promise.catch(() => {})
   const start = (): void => {
     running++
-    callApi<QueryData>(path, parameters, own.signal)
+    callApi<unknown>(path, parameters, own.signal)
       .then(({ data, warnings }) => resolve({ data, warnings }), reject)
       .finally(() => {
         running--

@@ -1,25 +1,21 @@
 // Shows exemplars: single events that belong to samples, such as the trace of a slow request.
+import type { ExemplarsData } from '../../../protocols/http/prometheus-responses.ts'
 import type { Answered } from '../pages/query/query-answers.ts'
-import { useFlags } from '../server/flags.ts'
+import { storesExemplars, useFlags } from '../server/flags.ts'
 import { useApi } from '../server/load.ts'
-import { commonLabels, seriesText, timeText, type LabelSet } from '../text.ts'
+import { commonLabels, seriesText, timeText } from '../text.ts'
 import { CommonLabels } from '../design/labels.tsx'
 import { LongTable } from '../design/long-table.tsx'
 import { SeriesName } from './series-name.tsx'
 import { columnFormat } from './values.ts'
 
-type Found = readonly Readonly<{
-  seriesLabels: LabelSet
-  exemplars: readonly Readonly<{ labels: LabelSet; value: string; timestamp: number }>[]
-}>[]
-
 export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answered }) {
-  const { answer } = useApi<Found>('api/v1/query_exemplars', {
+  const { answer } = useApi<ExemplarsData>('api/v1/query_exemplars', {
     query: expr,
     start: String(startMs / 1000),
     end: String(endMs / 1000),
   })
-  const keeps = useFlags()?.['enable-feature']?.split(',').includes('exemplar-storage') ?? false
+  const keeps = storesExemplars(useFlags())
   const rows = (answer?.data ?? [])
     .flatMap(({ seriesLabels, exemplars }) => exemplars.map((one) => ({ ...one, seriesLabels })))
     .sort((a, b) => Number(b.value) - Number(a.value))

@@ -50,7 +50,7 @@ export async function callApi<T>(path: string, parameters: Parameters = {}, sign
     throw new ApiFailure('unreachable', unreachable)
   }
   syncClock(response.headers.get('date'))
-  const parsed = await read<Envelope<T>>(response, signal)
+  const parsed = response.status === 204 ? undefined : await read<Envelope<T>>(response, signal)
   const tookMs = performance.now() - startMs
   // An Alertmanager responds with the data itself, without a status
   if (typeof parsed !== 'object' || parsed === null || !['success', 'error'].includes(parsed.status)) {

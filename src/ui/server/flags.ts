@@ -16,6 +16,8 @@ export const isHive = (found: Flags | null): boolean => (found?.['cluster.nats']
 export const hasHistory = (found: Flags | null): boolean =>
   (found?.['objstore.config-file'] ?? '') !== '' || (found?.['objstore.config'] ?? '') !== ''
 
+export const storesExemplars = (found: Flags | null): boolean => found?.['enable-feature']?.includes('exemplar-storage') === true
+
 export const hasAlertmanager = (found: Flags | null): boolean => (found?.['alertmanager.config.file'] ?? '') !== ''
 
 /** Whether this server gives access to the Alertmanager inside it. It does not if the Alertmanager has its own users. */

@@ -1,7 +1,9 @@
-// What the graphs and heat maps of a dashboard have in common: the style of their axes, and one pointer for all of them.
+// What the graphs, bar charts and heat maps of a dashboard have in common: the style of their axes, and one pointer for all of them.
 import type uPlot from 'uplot'
 import { axisFont, timeTicks } from '../../graphs/canvas.ts'
 import { largest } from '../../graphs/extremes.ts'
+import { tickSteps } from '../../graphs/ticks.ts'
+import { axisRange, axisTexts, type Lines } from './lines.ts'
 import type { Shown } from '../queries.ts'
 import type { PageColors } from '../theme-colors.ts'
 import type { Pointer } from '../../graphs/tooltip-card.tsx'
@@ -43,4 +45,36 @@ export const sharedCursor = (): uPlot.Cursor => ({
 export function pointerOf({ over, cursor: { left = 0, top = 0 } }: uPlot): Pointer {
   const { x, y } = over.getBoundingClientRect()
   return { x: x + left, y: y + top }
+}
+
+export function axesOfLines({ scales }: Lines, colors: PageColors): uPlot.Axis[] {
+  return [...scales].map(([name, display], i): uPlot.Axis => {
+    const isRight = display.axis === 'right' || (i > 0 && display.axis !== 'left')
+    return {
+      ...valueAxis(colors),
+      scale: name,
+      side: isRight ? 1 : 3,
+      show: display.axis !== 'hidden',
+      ...(i > 0 && { grid: { show: false } }),
+      ...(display.axisLabel !== undefined && { label: display.axisLabel, labelSize: 18, labelFont: axisFont }),
+      ...((display.logBase ?? 0) === 0 && { incrs: tickSteps(display.unit) }),
+      values: (_self, ticks) => axisTexts(ticks, display),
+    }
+  })
+}
+
+export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
+  return Object.fromEntries(
+    Array.from(scales, ([name, display]) => {
+      const own = lines.filter(({ scale }) => scale === name)
+      const hasGround = own.some(({ item }) => (item.display.fillOpacity ?? 0) > 0 || item.display.drawStyle === 'bars')
+      const log = display.logBase ?? 0
+      return [
+        name,
+        log > 0
+          ? { distr: 3 as const, log: log === 2 ? (2 as const) : (10 as const) }
+          : { range: (_: uPlot, min: number | null, max: number | null) => axisRange(display, hasGround, min, max) },
+      ]
+    }),
+  )
 }

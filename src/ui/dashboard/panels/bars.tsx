@@ -11,13 +11,12 @@ import { withUnit } from '../units.ts'
 
 type Bar = Readonly<{ name: string; shortName?: string; value: Cell; item: Item }>
 
-const barsMax = 100
 /** The width that an upright bar needs for its name and value. */
-const uprightPxMin = 56
+export const uprightPxMin = 56
 
 type BarsProps = Readonly<{ bars: readonly Bar[]; count: number; linking: Linking; isUpright?: boolean }>
 
-function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
+export function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
   const colors = usePageColors()
   const numbers = bars.flatMap(({ value }) => (typeof value === 'number' && Number.isFinite(value) ? [value] : []))
   const most = Math.max(0, largest(numbers))
@@ -52,28 +51,6 @@ export default function BarsPanel({ panel, answer, linking, widthPx }: PanelProp
   const { singles, count } = singlesOf(panel, answer.frames)
   const isUpright = panel.options.orientation === 'vertical' && singles.length * uprightPxMin <= widthPx
   return <Bars linking={linking} bars={singles} count={count} isUpright={isUpright} />
-}
-
-/** A bar for each number in each row, with the text or time of the row as its name. A series has one bar, for its newest value. */
-export function ColumnsPanel({ panel, answer, linking }: PanelProps) {
-  const byFrame = [...Map.groupBy(answer.items, ({ frame }) => frame).values()]
-  const isSeries = byFrame.every((items) => items.every(({ field }) => field.kind !== 'string'))
-  if (isSeries) {
-    const { singles, count } = singlesOf(panel, answer.frames)
-    return <Bars linking={linking} bars={singles} count={count} />
-  }
-  const bars = byFrame.flatMap((items) => {
-    const names = items.find(({ name }) => name === panel.options.xField) ?? items.find(({ field }) => field.kind === 'string')
-    const numbers = items.filter(({ field, display }) => field.kind === 'number' && display.isHidden !== true)
-    return (names?.field.values ?? []).flatMap((name, i) =>
-      numbers.map((item) => ({
-        name: numbers.length > 1 ? `${name ?? ''} ${item.name}` : String(name),
-        value: item.field.values[i] ?? null,
-        item,
-      })),
-    )
-  })
-  return <Bars linking={linking} bars={bars.slice(0, barsMax)} count={bars.length} />
 }
 
 const spans = 20

@@ -15,7 +15,7 @@ const loaders: Readonly<Partial<Record<PanelKind, () => Promise<Body>>>> = {
   stat: async () => (await import('./stat.tsx')).default,
   gauge: async () => (await import('./gauge.tsx')).default,
   bars: async () => (await import('./bars.tsx')).default,
-  columns: async () => (await import('./bars.tsx')).ColumnsPanel,
+  columns: async () => (await import('./bar-chart.tsx')).default,
   histogram: async () => (await import('./bars.tsx')).HistogramPanel,
   table: async () => (await import('./table.tsx')).default,
   pie: async () => (await import('./pie.tsx')).default,

@@ -1,13 +1,13 @@
 // Draws lines, areas, bars and points over time. All graphs of a page share the pointer and the zoom.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
-import { tickSteps } from '../../graphs/ticks.ts'
 import { timeText } from '../../text.ts'
-import { axisFont, fitted, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
-import { pointerOf, sharedCursor, timeAxis, valueAxis } from './axes.ts'
+import { fitted, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
+import { axesOfLines, pointerOf, scalesOfLines, sharedCursor, timeAxis } from './axes.ts'
 import { choiceOf } from './data-links.tsx'
-import { isBeside, Legend } from './legend.tsx'
-import { axisRange, axisTexts, linesOf, type Line, type Lines } from './lines.ts'
+import { Exemplars, type ExemplarPlace } from './exemplars.tsx'
+import { isBeside, Legend, useOnlyLine } from './legend.tsx'
+import { linesOf, type Line, type Lines } from './lines.ts'
 import { drawMarks, type Mark } from '../marks.ts'
 import styles from './panel-plot.module.css'
 import { TooltipCard, type Pointer } from '../../graphs/tooltip-card.tsx'
@@ -15,8 +15,6 @@ import type { PanelProps } from './props.ts'
 import { drawThresholds } from './thresholds.ts'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
-
-const keyOf = ({ item: { frame, field, name } }: Line): string => JSON.stringify([frame.ref, field.name, field.labels, name])
 
 /** `at` is the index of the time under the pointer, and `near` that of the nearest line. */
 type Pointed = Readonly<{ at: number; near: number | null; pointer: Pointer }>
@@ -27,19 +25,15 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
   const colors = usePageColors()
   const place = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | null>(null)
-  // The selection is a key, because the next result may have another series at the same index
-  const [selected, setSelected] = useState<string | null>(null)
   const latest = useRef({ zoom, marks, linking })
   latest.current = { zoom, marks, linking }
   /** Position of the pointer, because a new graph does not know it. */
   const pointer = useRef<Readonly<{ left: number; top: number }> | null>(null)
   const [pointed, setPointed] = useState<Pointed | null>(null)
+  const [exemplarPlace, setExemplarPlace] = useState<ExemplarPlace | null>(null)
   const drawn = useMemo(() => linesOf(answer.items, colors.theme), [answer, colors.theme])
   const { times, lines } = drawn
-  const only = useMemo(() => {
-    const index = selected === null ? -1 : lines.findIndex((line) => keyOf(line) === selected)
-    return index < 0 ? null : index
-  }, [lines, selected])
+  const { only, choose } = useOnlyLine(lines)
   useEffect(() => {
     const box = place.current
     if (box === null) return
@@ -66,6 +60,8 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
       if (line?.item.display.links === undefined || typeof at !== 'number') return
       latest.current.linking.choose(choiceOf(line.item, line.values[at], { timeMs: Math.round(times[at]! * 1000) }))
     })
+    if (answer.requests.some(({ query }) => query.showsExemplars))
+      made.hooks.draw!.push(() => setExemplarPlace(exemplarPlaceIn(made, lines)))
     made.hooks.setSelect = zoomBy((startMs, endMs) => latest.current.zoom(startMs, endMs))
     const end = fitted(made, box, () => Math.max(60, box.clientHeight))
     plot.current = made
@@ -90,21 +86,29 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
       <div
         ref={place}
         class={styles.plot}
-        role="img"
+        role={exemplarPlace === null ? 'img' : 'group'}
         aria-label={`Graph of ${lines.length} series${panel.title === '' ? '' : `: ${panel.title}`}`}
       />
       {pointed !== null && pointed.at < times.length && <Values drawn={drawn} pointed={pointed} marks={marks} />}
-      <Legend
-        linking={linking}
-        widthPx={widthPx}
-        lines={lines}
-        options={panel.options.legend}
-        only={only}
-        choose={(index) => setSelected(only === index ? null : keyOf(lines[index]!))}
-      />
+      <Exemplars requests={answer.requests} place={exemplarPlace} linking={linking} />
+      <Legend linking={linking} widthPx={widthPx} lines={lines} options={panel.options} only={only} choose={choose} />
     </div>
   )
 }
+
+/** An exemplar belongs to a visible line of its query whose labels agree with those of its series. */
+const exemplarPlaceIn = (plot: uPlot, lines: readonly Line[]): ExemplarPlace => ({
+  plot,
+  locate(ref, series) {
+    const agrees = ([name, value]: readonly [string, string]): boolean => (series[name] ?? value) === value
+    const line = lines.find(
+      ({ item }, i) => plot.series[i + 1]!.show && item.frame.ref === ref && Object.entries(item.field.labels).every(agrees),
+    )
+    if (line === undefined) return null
+    const { color, scale, item: { display } } = line // prettier-ignore
+    return { color, display, topPx: (value) => plot.valToPos(display.isNegative === true ? -value : value, scale) }
+  },
+})
 
 const pointedMax = 12
 
@@ -143,25 +147,13 @@ function Values({ drawn: { lines, times }, pointed, marks }: Readonly<{ drawn: L
 }
 
 function optionsOf(
-  { lines, scales, times }: Lines,
+  drawn: Lines,
   shown: PanelProps['shown'],
   colors: PageColors,
   marksNow: () => readonly Mark[],
 ): Omit<uPlot.Options, 'width' | 'height'> {
-  const names = [...scales.keys()]
-  const sized = [...scales].map(([name, display], i): uPlot.Axis => {
-    const isRight = display.axis === 'right' || (i > 0 && display.axis !== 'left')
-    return {
-      ...valueAxis(colors),
-      scale: name,
-      side: isRight ? 1 : 3,
-      show: display.axis !== 'hidden',
-      ...(i > 0 && { grid: { show: false } }),
-      ...(display.axisLabel !== undefined && { label: display.axisLabel, labelSize: 18, labelFont: axisFont }),
-      ...((display.logBase ?? 0) === 0 && { incrs: tickSteps(display.unit) }),
-      values: (_self, ticks) => axisTexts(ticks, display),
-    }
-  })
+  const { lines, times } = drawn
+  const sized = axesOfLines(drawn, colors)
   return {
     legend: { show: false },
     padding: [8, sized.some(({ side }) => side === 1) ? 0 : 8, 0, 0],
@@ -170,20 +162,7 @@ function optionsOf(
     ...inChosenZone(),
     scales: {
       x: { min: shown.startMs / 1000, max: shown.endMs / 1000 },
-      ...Object.fromEntries(
-        names.map((name) => {
-          const display = scales.get(name)!
-          const own = lines.filter(({ scale }) => scale === name)
-          const hasGround = own.some(({ item }) => (item.display.fillOpacity ?? 0) > 0 || item.display.drawStyle === 'bars')
-          const log = display.logBase ?? 0
-          return [
-            name,
-            log > 0
-              ? { distr: 3 as const, log: log === 2 ? (2 as const) : (10 as const) }
-              : { range: (_: uPlot, min: number | null, max: number | null) => axisRange(display, hasGround, min, max) },
-          ]
-        }),
-      ),
+      ...scalesOfLines(drawn),
     },
     axes: [timeAxis(colors, shown), ...sized],
     bands: lines.flatMap(({ below, color, item }, i) =>

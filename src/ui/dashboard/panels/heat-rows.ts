@@ -7,6 +7,8 @@ import type { PanelProps } from './props.ts'
 type Heat = Readonly<{
   times: readonly number[]
   /** From bottom to top. */ rows: readonly Readonly<{ name: string; counts: readonly number[] }>[]
+  /** The upper bound of each row; none if the rows are not ranges of values. */
+  edges: readonly number[]
 }>
 
 /** `isNumeric`: the edge is a whole text, not the beginning of a name such as `2xx`. */
@@ -56,11 +58,12 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
     if (isSorted) rows.sort(byEdge)
     const isCumulative =
       isSorted && fields.every(({ field }) => 'le' in field.labels) && panel.queries.some(({ format }) => format === 'heatmap')
-    const own = (isCumulative ? nonCumulative(rows) : rows).map(({ edge, isNumeric, name, counts }) => ({
+    const buckets = isCumulative ? nonCumulative(rows) : rows
+    const own = buckets.map(({ edge, isNumeric, name, counts }) => ({
       name: isSorted && isNumeric ? withUnit(edge, unit) : name,
       counts,
     }))
-    return { times: seconds, rows: own }
+    return { times: seconds, rows: own, edges: isSorted ? buckets.map(({ edge }) => edge) : [] }
   }
   let [low, high] = [Infinity, -Infinity]
   for (const column of columns)
@@ -71,5 +74,9 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
   for (const column of columns)
     for (const [i, value] of column.entries())
       if (typeof value === 'number' && Number.isFinite(value)) counts[Math.min(spans - 1, Math.floor((value - low) / step))]![i]!++
-  return { times: seconds, rows: counts.map((own, at) => ({ name: withUnit(low + at * step, unit), counts: own })) }
+  return {
+    times: seconds,
+    rows: counts.map((own, at) => ({ name: withUnit(low + at * step, unit), counts: own })),
+    edges: counts.map((_, at) => low + (at + 1) * step),
+  }
 }

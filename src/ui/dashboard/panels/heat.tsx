@@ -5,6 +5,7 @@ import { largest } from '../../graphs/extremes.ts'
 import { drawCells, fitted, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
 import { timeText } from '../../text.ts'
 import { pointerOf, sharedCursor, timeAxis, valueAxis } from './axes.ts'
+import { Exemplars, type ExemplarPlace } from './exemplars.tsx'
 import { useHeatScale } from './heat-colors.ts'
 import { heatOf } from './heat-rows.ts'
 import { Message } from './message.tsx'
@@ -14,13 +15,14 @@ import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
 
-export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
+export default function HeatPanel({ panel, answer, shown, zoom, linking }: PanelProps) {
   const colors = usePageColors()
   const place = useRef<HTMLDivElement>(null)
   const latest = useRef(zoom)
   latest.current = zoom
-  const { times, rows } = useMemo(() => heatOf({ panel, answer }), [answer])
+  const { times, rows, edges } = useMemo(() => heatOf({ panel, answer }), [answer])
   const [pointed, setPointed] = useState<Readonly<{ at: number; row: number; pointer: Pointer }> | null>(null)
+  const [exemplarPlace, setExemplarPlace] = useState<ExemplarPlace | null>(null)
   const { heatColors = {}, legend } = panel.options
   const scale = useHeatScale(heatColors, colors)
   const least = heatColors.min ?? 0
@@ -70,6 +72,11 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
       [times as number[], times.map(() => 0)],
       box,
     )
+    if (edges.length > 0 && panel.queries.some(({ showsExemplars }) => showsExemplars)) {
+      const display = { ...panel.field, unit: panel.options.yUnit ?? panel.field.unit ?? '' }
+      const topPx = (value: number): number => plot.valToPos(edges.filter((edge) => edge < value).length + 0.5, 'y')
+      plot.hooks.draw!.push(() => setExemplarPlace({ plot, locate: () => ({ color: 'var(--ink)', display, topPx }) }))
+    }
     return fitted(plot, box, () => Math.max(60, box.clientHeight))
   }, [times, rows, shown.startMs, shown.endMs, colors, scale])
   if (rows.length === 0) return <Message title="No numbers" />
@@ -81,7 +88,7 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
       <div
         ref={place}
         class={styles.plot}
-        role="img"
+        role={exemplarPlace === null ? 'img' : 'group'}
         aria-label={`Heat map with ${rows.length} rows${panel.title === '' ? '' : `: ${panel.title}`}`}
       />
       {pointed !== null && count !== undefined && (
@@ -91,6 +98,7 @@ export default function HeatPanel({ panel, answer, shown, zoom }: PanelProps) {
           rows={[{ color: scale(shareOf(count)), name: row!.name, value: withUnit(count, 'short') }]}
         />
       )}
+      <Exemplars requests={answer.requests} place={exemplarPlace} linking={linking} />
       {legend?.isShown !== false && (
         <p class={styles.scale}>
           {withUnit(least, 'short')} <i style={{ backgroundImage: `linear-gradient(to right, ${stops.join(', ')})` }} />{' '}

@@ -1,8 +1,9 @@
-// The legend of a graph, with the figures that the file asks for. A click on a name shows only this line.
-import { Link } from 'lucide'
-import { useState } from 'preact/hooks'
+// The legend of a graph, with the figures that the file asks for. A click on a name shows only this line, and one on a heading sorts.
+import { ArrowDown, ArrowUp, Link } from 'lucide'
+import { useMemo, useState } from 'preact/hooks'
 import type { PanelOptions } from '../../../../protocols/http/dashboards.ts'
 import { choiceOf, Linked, type Linking } from './data-links.tsx'
+import { legendOrderOf, nameColumn, sortedIndexes, type LegendOrder } from './legend-order.ts'
 import type { Line } from './lines.ts'
 import { reduced } from '../reduce.ts'
 import { withUnit } from '../units.ts'
@@ -16,7 +17,7 @@ const nameOf = (calc: string): string => names[calc] ?? calc.charAt(0).toUpperCa
 
 type LegendProps = Readonly<{
   lines: readonly Line[]
-  options: PanelOptions['legend']
+  options: PanelOptions
   only: number | null
   choose: (index: number) => void
   linking: Linking
@@ -33,11 +34,38 @@ export function isBeside(options: PanelOptions['legend'], widthPx: number): bool
   return options?.placement === 'right' && tablePx(options.calcs) <= 0.55 * widthPx
 }
 
+const keyOf = ({ item: { frame, field, name } }: Line): string => JSON.stringify([frame.ref, field.name, field.labels, name])
+
+/** The index of the one line that is shown, or null for all, and what a click on a name does. */
+export function useOnlyLine(lines: readonly Line[]): Pick<LegendProps, 'only' | 'choose'> {
+  // The selection is a key, because the next result may have another series at the same index
+  const [selected, setSelected] = useState<string | null>(null)
+  const only = useMemo(() => {
+    const index = selected === null ? -1 : lines.findIndex((line) => keyOf(line) === selected)
+    return index < 0 ? null : index
+  }, [lines, selected])
+  return { only, choose: (index) => setSelected(only === index ? null : keyOf(lines[index]!)) }
+}
+
+function Heading({ column, order, sort }: Readonly<{ column: string; order: LegendOrder | null; sort: (order: LegendOrder) => void }>) {
+  const isSorted = order?.column === column
+  const isDescending = isSorted ? !order.isDescending : column !== nameColumn
+  return (
+    <Button kind="plain" title={`Sort ${isDescending ? 'descending' : 'ascending'}`} onClick={() => sort({ column, isDescending })}>
+      {isSorted && <Icon of={order.isDescending ? ArrowDown : ArrowUp} />}
+      {nameOf(column)}
+    </Button>
+  )
+}
+
 export function Legend({ lines, options, only, choose, linking, widthPx }: LegendProps) {
   const [entries, setEntries] = useState(entriesStep)
-  const { isShown = true, calcs = [], mode = 'list', placement = 'bottom' } = options ?? {}
+  const { isShown = true, calcs = [], mode = 'list', placement = 'bottom' } = options.legend ?? {}
+  const [chosenOrder, setOrder] = useState<LegendOrder | null>(null)
+  const order = chosenOrder ?? legendOrderOf(options)
+  const indexes = useMemo(() => sortedIndexes(lines.map(({ item }) => item), order), [lines, chosenOrder, options]) // prettier-ignore
   if (!isShown) return null
-  const all = lines.map((line, index) => ({ line, index })).filter(({ line }) => line.item.display.isOutOfLegend !== true)
+  const all = indexes.map((index) => ({ line: lines[index]!, index })).filter(({ line }) => line.item.display.isOutOfLegend !== true)
   const figures = calcs.slice(0, figuresMax)
   const isTable = figures.length > 0 && (mode === 'table' || placement === 'right') && tablePx(figures) <= widthPx
   return (
@@ -51,9 +79,8 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
     >
       {isTable && (
         <p class={styles.head}>
-          <span />
-          {figures.map((calc) => (
-            <b key={calc}>{nameOf(calc)}</b>
+          {[nameColumn, ...figures].map((column) => (
+            <Heading key={column} column={column} order={order} sort={setOrder} />
           ))}
         </p>
       )}

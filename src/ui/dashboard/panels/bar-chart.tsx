@@ -1,0 +1,134 @@
+// A bar chart. Its bars are vertical, unless the file wants them horizontal or their names would not fit below them.
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import uPlot, { type AlignedData } from 'uplot'
+import { fitted } from '../../graphs/canvas.ts'
+import { largest } from '../../graphs/extremes.ts'
+import { TooltipCard, type Pointer } from '../../graphs/tooltip-card.tsx'
+import { usePageColors, type PageColors } from '../theme-colors.ts'
+import { withUnit } from '../units.ts'
+import { axesOfLines, pointerOf, scalesOfLines, valueAxis } from './axes.ts'
+import { barsOf, drawBars, type DrawnBar } from './bar-drawing.ts'
+import { barGroupsOf, type BarGroups } from './bar-groups.ts'
+import { Bars, uprightPxMin } from './bars.tsx'
+import { choiceOf } from './data-links.tsx'
+import { isBeside, Legend, useOnlyLine } from './legend.tsx'
+import { linesOf, type Line } from './lines.ts'
+import styles from './panel-plot.module.css'
+import type { PanelProps } from './props.ts'
+import { drawThresholds } from './thresholds.ts'
+
+const characterPx = 6.4
+const horizontalBarsMax = 1_000
+/** Limits the values in the tooltip, and the groups in the text for screen readers. */
+const listedMax = 12
+
+const namePxOf = (names: readonly string[]): number => 12 + characterPx * largest(names.map(({ length }) => length))
+
+export default function BarChartPanel(props: PanelProps) {
+  const { panel, answer, linking, widthPx } = props
+  const groups = useMemo(() => barGroupsOf(panel, answer.items), [answer])
+  const { names, items, kind } = groups
+  const { orientation } = panel.options
+  const neededPx = names.length * Math.min(namePxOf(names), orientation === 'vertical' ? uprightPxMin : Infinity)
+  // An axis of times needs only some of its labels
+  if (orientation !== 'horizontal' && names.length > 0 && items.length > 0 && (kind === 'times' || neededPx <= widthPx))
+    return <VerticalBars {...props} groups={groups} />
+  const bars = names.flatMap((name, i) =>
+    (kind === 'series' ? [items[i]!] : items).map((item, _, { length }) => ({
+      name: length > 1 ? `${name} ${item.shortName}` : name,
+      value: item.field.values[i] ?? null,
+      item,
+    })),
+  )
+  return <Bars linking={linking} bars={bars.slice(0, horizontalBarsMax)} count={bars.length} />
+}
+
+function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly<{ groups: BarGroups }>) {
+  const colors = usePageColors()
+  const place = useRef<HTMLDivElement>(null)
+  const latest = useRef(linking)
+  latest.current = linking
+  const all = useMemo(() => linesOf(groups.items, colors.theme), [groups, colors.theme])
+  const { only, choose } = useOnlyLine(all.lines)
+  const drawn = useMemo(() => (only === null ? all : linesOf([all.lines[only]!.item], colors.theme)), [all, only])
+  const [{ names }, { lines }] = [groups, drawn]
+  const [pointed, setPointed] = useState<Readonly<{ group: number; pointer: Pointer }> | null>(null)
+  useEffect(() => {
+    const box = place.current!
+    const heightPx = (): number => Math.max(60, box.clientHeight)
+    let bars: readonly DrawnBar[] = []
+    const draw = (self: uPlot): void => {
+      bars = barsOf(self, lines)
+      drawBars(self, bars, colors, panel.options.showValue)
+      drawThresholds(self, lines, colors)
+    }
+    const point = (self: uPlot): void =>
+      setPointed(typeof self.cursor.idx === 'number' ? { group: self.cursor.idx, pointer: pointerOf(self) } : null)
+    const options: uPlot.Options = {
+      width: box.clientWidth,
+      height: heightPx(),
+      legend: { show: false },
+      padding: [14, 8, 0, 0],
+      cursor: { x: false, y: false, drag: { x: false, y: false }, points: { show: false } },
+      scales: { x: { time: false, range: [-0.5, names.length - 0.5] }, ...scalesOfLines(drawn) },
+      axes: [nameAxis(groups, colors), ...axesOfLines(drawn, colors)],
+      series: [{}, ...lines.map(({ scale }) => ({ scale, paths: () => null, points: { show: false } }))],
+      hooks: { draw: [draw], setCursor: [point] },
+    }
+    const plot = new uPlot(options, [drawn.times, ...lines.map(({ column }) => column)] as unknown as AlignedData, box)
+    plot.over.addEventListener('click', ({ offsetX, offsetY }) => {
+      const [x, y] = [plot.bbox.left + offsetX * devicePixelRatio, plot.bbox.top + offsetY * devicePixelRatio]
+      const bar = bars.find(({ left, width, base, end }) => x >= left && x <= left + width && (y - base) * (y - end) <= 0)
+      if (bar?.line.item.display.links !== undefined)
+        latest.current.choose(
+          choiceOf(bar.line.item, bar.line.values[bar.group], groups.kind === 'rows' ? { name: names[bar.group]! } : {}),
+        )
+    })
+    return fitted(plot, box, heightPx)
+  }, [drawn, colors])
+  const described = names.slice(0, listedMax).map((name, i) => `${name}: ${valuesIn(lines, i).map(({ value }) => value).join(', ')}`) // prettier-ignore
+  const rows = pointed === null ? [] : valuesIn(lines, pointed.group)
+  return (
+    <div class={styles.frame} data-beside={isBeside(panel.options.legend, widthPx) || undefined}>
+      <div ref={place} class={styles.plot} role="img" aria-label={`Bar chart of ${names.length} groups. ${described.join('; ')}`} />
+      {pointed !== null && rows.length > 0 && (
+        <TooltipCard
+          pointer={pointed.pointer}
+          title={names[pointed.group]!}
+          rows={rows.slice(0, listedMax)}
+          notes={rows.length > listedMax ? [`${rows.length - listedMax} more`] : []}
+        />
+      )}
+      <Legend linking={linking} widthPx={widthPx} lines={all.lines} options={panel.options} only={only} choose={choose} />
+    </div>
+  )
+}
+
+/** The values of a group, the largest first. */
+const valuesIn = (lines: readonly Line[], group: number) =>
+  lines
+    .filter(({ values }) => typeof values[group] === 'number')
+    .sort((a, b) => Number(b.values[group]) - Number(a.values[group]))
+    .map(({ color, values, item: { shortName, display } }) => ({
+      color,
+      name: shortName,
+      value: withUnit(Number(values[group]), display.unit, display.decimals),
+    }))
+
+/** Where there is too little room, times are skipped and other names are shortened. */
+function nameAxis({ names, kind }: BarGroups, colors: PageColors): uPlot.Axis {
+  const groupPx = (plot: uPlot): number => plot.bbox.width / devicePixelRatio / names.length
+  return {
+    ...valueAxis(colors),
+    grid: { show: false },
+    size: 24,
+    splits(plot) {
+      const every = kind === 'times' ? Math.ceil(namePxOf(names) / groupPx(plot)) : 1
+      return [...names.keys()].filter((i) => i % every === Math.floor(every / 2) && i + every / 2 <= names.length)
+    },
+    values(plot, ticks) {
+      const lengthMax = kind === 'times' ? Infinity : Math.max(2, Math.floor(groupPx(plot) / characterPx))
+      return ticks.map((i) => (names[i]!.length > lengthMax ? `${names[i]!.slice(0, lengthMax - 1)}…` : names[i]!))
+    },
+  }
+}
