@@ -1,5 +1,6 @@
 // Makes a node a member at startup. It reads the hive's table from NATS, founds the hive by writing a first table if there is none, and
 // then adds or updates its own entry. A returning member does not wait for NATS: it can start from the table on its disk.
+import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { largest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -53,9 +54,9 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
   const localTable = new LocalTable({ ...deps, path: `${directory}/table.json` }, known !== null)
   if (known !== null && known.called !== options.hive)
     throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${options.hive}: ${directory} belongs to hive ${known.called}`)
-  const hasLeft = (table: ClusterTable | null): boolean => known !== null && table !== null && nodeOf(table, known.number)?.state === 'left'
+  const showsDrain = (table: ClusterTable | null): boolean => known !== null && table !== null && hasLeft(nodeOf(table, known.number))
   // Check the saved table first: if this node was restored while it was down, the table in NATS no longer shows the drain
-  const wasDrained = hasLeft(localTable.table)
+  const wasDrained = showsDrain(localTable.table)
   let found: ClusterTable | null
   try {
     found = await untilAvailable(deps, () => localTable.refresh(), known !== null && localTable.table !== null ? 0 : joinDeadlineMs)
@@ -100,7 +101,7 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
   writeIdentity(deps.disk, directory, { hive: localTable.table!.hive, called: options.hive, number })
   const name = nodeOf(localTable.table!, number)?.name ?? options.name
   if (name !== options.name) deps.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
-  return { number, localTable, wasDrained: wasDrained || hasLeft(found) }
+  return { number, localTable, wasDrained: wasDrained || showsDrain(found) }
 }
 
 function firstTable(
@@ -146,15 +147,13 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
     // A node without an identity may already have an entry, if it missed the response to its write or lost its disk. The node reuses the
     // entry's number, because the shards assigned to that number would otherwise have no node.
     const before =
-      known === null
-        ? table.nodes.find((one) => one.name === name && one.address === address && one.state !== 'left')
-        : nodeOf(table, number)
+      known === null ? table.nodes.find((one) => one.name === name && one.address === address && !hasLeft(one)) : nodeOf(table, number)
     isTooLate = known === null && options.setDataAside !== null && before === undefined && table.nodes.length > 0
     if (isTooLate) return null
     if (before !== undefined) number = before.number
-    if (before === undefined || before.state === 'left') checkRoom(table, name, 'CONFIG_INVALID')
+    if (before === undefined || hasLeft(before)) checkRoom(table, name, 'CONFIG_INVALID')
     if (before === undefined) number = Math.max(known?.number ?? 0, 1 + Math.max(0, largest(table.nodes.map((node) => node.number))))
-    const isTaken = table.nodes.some((node) => node.name === name && node.number !== number && node.state !== 'left')
+    const isTaken = table.nodes.some((node) => node.name === name && node.number !== number && !hasLeft(node))
     const state = before?.state === 'draining' ? 'draining' : 'member'
     const node: ClusterNode = {
       number,
@@ -178,8 +177,8 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
 }
 
 /** Throws if the hive cannot take one more member. Nodes that have left stay in the table, but do not count. */
-export function checkRoom({ nodes }: ClusterTable, name: string, code: 'CONFIG_INVALID' | 'BAD_REQUEST'): void {
-  if (nodes.filter(({ state }) => state !== 'left').length >= nodesMax)
+export function checkRoom(table: ClusterTable, name: string, code: 'CONFIG_INVALID' | 'BAD_REQUEST'): void {
+  if (currentNodes(table).length >= nodesMax)
     throw new PromhiveError(
       code,
       `cannot add ${name} to the hive: it has ${nodesMax} nodes, the most there may be. Drain those that will not return`,

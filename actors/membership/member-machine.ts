@@ -3,7 +3,8 @@
 //   joining ──admitted──▶ active ◀──▶ draining ──▶ left ──restored by an operator──▶ joining
 //   from each of these: superseded, displaced
 import { setup } from 'xstate'
-import type { ClusterTable, NodeState } from '../../protocols/bus/cluster-table.ts'
+import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import type { NodeState } from '../../protocols/http/node-states.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
 /** Why a process must stop acting as a member. A fence is permanent. */

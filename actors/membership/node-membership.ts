@@ -1,5 +1,6 @@
 // Implements a node's membership in the hive. Every second, the node publishes a heartbeat, and works out from the table and the others'
 // heartbeats which shards it leads and which work it owns (work-assigner.ts).
+import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
@@ -235,7 +236,7 @@ export class NodeMembership implements Membership {
   }
 
   get steadyMs(): number {
-    return smallest(this.table.nodes.map(({ number, state }) => (state === 'left' ? Infinity : this.#liveness.steadyMs(number))))
+    return smallest(currentNodes(this.table).map(({ number }) => this.#liveness.steadyMs(number)))
   }
 
   get here(): readonly number[] | undefined {
@@ -360,7 +361,7 @@ export class NodeMembership implements Membership {
   async leave(): Promise<void> {
     const { clock } = this.#deps
     const isLast = ({ number, state }: ClusterNode): boolean => number === this.number || state !== 'member'
-    while (this.fence === null && nodeOf(this.table, this.number)?.state !== 'left' && !this.table.nodes.every(isLast)) {
+    while (this.fence === null && !hasLeft(nodeOf(this.table, this.number)) && !this.table.nodes.every(isLast)) {
       // If NATS is unavailable, the next iteration tries again.
       await this.drain(this.number).catch(() => {})
       await clock.sleep(heartbeatEveryMs)
@@ -391,10 +392,10 @@ export class NodeMembership implements Membership {
     await this.#localTable.change((table) => {
       const one = nodeOf(table, node)
       if (one === undefined) throw new PromhiveError('NOT_FOUND', `the hive has no node ${node}`, { node })
-      if (one.state === state || (state === 'draining' && one.state === 'left')) return null
+      if (one.state === state || (state === 'draining' && hasLeft(one))) return null
       if (state === 'draining' && !table.nodes.some((other) => other.number !== node && other.state === 'member'))
         throw new PromhiveError('BAD_REQUEST', `cannot drain ${one.name}: it is the last node of the hive`, { node })
-      if (one.state === 'left') checkRoom(table, one.name, 'BAD_REQUEST')
+      if (hasLeft(one)) checkRoom(table, one.name, 'BAD_REQUEST')
       return { nodes: table.nodes.map((other) => (other === one ? { ...one, state } : other)) }
     }, changeDeadlineMs)
   }
@@ -490,8 +491,9 @@ export class NodeMembership implements Membership {
   #logUnresponsive(): void {
     if (this.isPartitioned) return
     const nowMs = this.#deps.clock.monotonicMs()
-    for (const { number, name, state } of this.table.nodes) {
-      if (state === 'left') this.#listedMs.delete(number)
+    for (const node of this.table.nodes) {
+      const { number, name } = node
+      if (hasLeft(node)) this.#listedMs.delete(number)
       else if (!this.#listedMs.has(number)) this.#listedMs.set(number, nowMs)
       // The table lists a joining node before its first heartbeat arrives
       const isUnresponsive = nowMs - (this.#listedMs.get(number) ?? nowMs) > unresponsiveMs && !this.isAlive(number)
@@ -501,7 +503,7 @@ export class NodeMembership implements Membership {
         this.#deps.logger.warn({ node: name }, 'A node of the hive is unresponsive: others do its work')
       } else {
         this.#unresponsive.delete(number)
-        if (state !== 'left') this.#deps.logger.info({ node: name }, 'A node of the hive has contact again')
+        if (!hasLeft(node)) this.#deps.logger.info({ node: name }, 'A node of the hive has contact again')
       }
     }
   }

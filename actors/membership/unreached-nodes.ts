@@ -2,6 +2,7 @@
 // Partitioned nodes poll each other by HTTP. They take over the work of a node that does not respond, provided that the responding nodes
 // are at least half of the hive, and that none is connected to NATS. The unresponsive node may be alive behind a network partition and do
 // the work too, which does less harm than alerting rules that nobody evaluates.
+import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { FindOthers } from './lost-table.ts'
@@ -45,7 +46,7 @@ export class UnreachedNodes {
     const { hearing, unresponsive } = await this.others().finally(() => (this.#isPolling = false))
     // heartbeats may have come meanwhile
     if (!membership.isPartitioned) return
-    const nodes = membership.table.nodes.filter(({ state }) => state !== 'left')
+    const nodes = currentNodes(membership.table)
     const mayTakeOver = hearing === 0 && 2 * unresponsive.length <= nodes.length
     this.isMinority = hearing === 0 && !mayTakeOver
     for (const { number, name } of nodes) {

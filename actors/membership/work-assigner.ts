@@ -1,5 +1,6 @@
 // Decides which nodes are candidates for targets and rule groups, from their heartbeats and configurations, and keeps this node's share
 // of the work (work-share.ts) up to date with them.
+import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
@@ -99,7 +100,9 @@ export class WorkAssigner {
       const checksum = this.configurationOf(node)
       return this.works(node) && (checksum === undefined ? !this.#node.isPartitioned : checksum !== '')
     }
-    return this.#node.table.nodes.filter(({ number, state }) => state !== 'left' && takesWork(number)).map(({ number }) => number)
+    return currentNodes(this.#node.table)
+      .filter(({ number }) => takesWork(number))
+      .map(({ number }) => number)
   }
 
   get #usesFullKeys(): boolean {

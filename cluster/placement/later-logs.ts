@@ -4,6 +4,7 @@
 //   gone    records that were applied once, but that no available replica has
 //   owed    nodes that may have further samples, and have yet to write them to the new log
 //   stray   diverged replicas: they were the base, but were down when the log was continued from a replica with fewer records
+import { hasLeft } from '../../protocols/http/node-states.ts'
 import { logOf, type ClusterTable, type GoneRecords, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
@@ -114,7 +115,7 @@ export function owedUntilMs(
   shard: ShardId,
 ): number {
   const { rows, nodes } = hive.table
-  const isThere = (node: NodeId): boolean => nodes.some(({ number, state }) => number === node && (state !== 'left' || hive.isAlive(node)))
+  const isThere = (node: NodeId): boolean => nodes.some((one) => one.number === node && (!hasLeft(one) || hive.isAlive(node)))
   return Math.max(
     -Infinity,
     largest((rows[shard]!.logs ?? []).map(({ owed }) => (owed?.nodes.some(isThere) === true ? owed.toMs : -Infinity))),

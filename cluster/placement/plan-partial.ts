@@ -1,6 +1,7 @@
 // Plans partial replicas for shards whose in-sync replicas are all down. Such a shard's log still grows, so a live node builds a replica
 // from the log alone, which has the new samples and some minutes of older ones. When an in-sync replica returns, it catches up from the
 // same log, and the partial one is dropped.
+import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
@@ -20,7 +21,7 @@ export function planPartial(
   const isHost = (node: NodeId): boolean => hosts.includes(node)
   const members = new Set(table.nodes.filter(({ state }) => state === 'member').map(({ number }) => number))
   // nodes that are being drained count, too: they may have samples that no other node has
-  const remaining = new Set(table.nodes.filter(({ state }) => state !== 'left').map(({ number }) => number))
+  const remaining = new Set(currentNodes(table).map(({ number }) => number))
   const held = new Map(hosts.map((node) => [node, 0]))
   for (const { ready, learning, partial = [] } of rows)
     for (const node of [...ready, ...learning, ...partial]) if (held.has(node)) held.set(node, held.get(node)! + 1)

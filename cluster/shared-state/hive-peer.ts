@@ -5,6 +5,7 @@
 //   a state changes ─▶ pushed to every node          all states ◀── exchanged after a failure, and with one node every minute ──▶
 //
 // State is accepted only from members. The others do not remember deletions for a node that has left, so it would bring entries back.
+import { hasLeft, otherNodes } from '../../protocols/http/node-states.ts'
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import type { GossipPull, GossipRequest, GossipResponse } from '../../protocols/bus/peer-message.ts'
@@ -80,7 +81,7 @@ export class HivePeer {
 
   get #hasLeft(): boolean {
     const { table, number } = this.#hive.membership
-    return nodeOf(table, number)?.state === 'left' || table.revision < this.#leftInRevision
+    return hasLeft(nodeOf(table, number)) || table.revision < this.#leftInRevision
   }
 
   /** Discards the states when this node leaves, and what it has collected meanwhile when it returns. */
@@ -155,7 +156,7 @@ export class HivePeer {
     this.#followMembership()
     const { membership } = this.#hive
     const from = membership.number
-    const others = membership.table.nodes.filter(({ number, state }) => number !== from && state !== 'left').map(({ number }) => number)
+    const others = otherNodes(membership.table, from).map(({ number }) => number)
     for (const node of this.#links.keys()) if (!others.includes(node)) this.#links.delete(node)
     for (const node of others) {
       if (this.#links.has(node)) continue
@@ -185,8 +186,7 @@ export class HivePeer {
     if (link?.state === 'up') link.name = name
     else void link?.flush()
     const { table } = this.#hive.membership
-    const hasLeft = nodeOf(table, from)?.state === 'left'
-    return { name: this.name, parts: this.#ownState(pull), ...(hasLeft && { leftInRevision: table.revision }) }
+    return { name: this.name, parts: this.#ownState(pull), ...(hasLeft(nodeOf(table, from)) && { leftInRevision: table.revision }) }
   }
 
   #ownState(pull: GossipPull): StatePart[] {
@@ -197,7 +197,8 @@ export class HivePeer {
 
   /** Nothing is lost if the sender has joined and the table does not show it yet: the first request to it fetches its whole state. */
   #merge(from: NodeId, parts: readonly StatePart[]): void {
-    if (this.#isClosed || (nodeOf(this.#hive.membership.table, from)?.state ?? 'left') === 'left') return
+    const sender = nodeOf(this.#hive.membership.table, from)
+    if (this.#isClosed || sender === undefined || hasLeft(sender)) return
     for (const { key, data } of parts) this.#states.find((state) => state.key === key)?.merge(data, false)
   }
 

@@ -5,6 +5,7 @@
 //   rows[shard].learning   nodes that are creating a replica
 //   rows[shard].partial    nodes that serve the records still in the log while all in-sync replicas are down
 //   work[slot]             the node that runs the targets and rule groups that hash to this slot; 0 if unassigned
+import { currentNodes, type NodeState } from '../http/node-states.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { count, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
@@ -18,8 +19,6 @@ export const tableFormat = 3
 /** The first release that reads `tableFormat`. It is written to the table, so that older releases can name it. */
 const needs = '0.2.0'
 
-/** `left`: the node has handed over everything and is not in the hive any more. Its number is never used again. */
-export type NodeState = 'member' | 'draining' | 'left'
 export type ClusterNode = Readonly<{
   /** Numbers start at 1 and never change. */
   number: NodeId
@@ -197,8 +196,7 @@ export function shardHeadBytes({ nodes, rows }: ClusterTable, shard: ShardId = 0
   // While shards split, some have twice the series of others.
   const sizeOf = (other: ShardId): number => modulusOf(shard, rows.length) / modulusOf(other, rows.length)
   let least = Infinity
-  for (const { number, state: its, headBytes } of nodes) {
-    if (its === 'left') continue
+  for (const { number, headBytes } of currentNodes({ nodes })) {
     if (headBytes === undefined) return null
     const replicas = rows.reduce(
       (sum, { ready, learning }, i) => sum + (ready.includes(number) || learning.includes(number) ? sizeOf(i) : 0),

@@ -1,4 +1,5 @@
 // What a hive must do without while some members run an older release. Each node states in the table which format it reads.
+import { currentNodes } from '../http/node-states.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Accounting } from '../../src/model/series-limits.ts'
 import { nodeOf, type ClusterNode, type ClusterTable } from './cluster-table.ts'
@@ -20,7 +21,7 @@ export const recordFormats = {
 } as const
 
 function membersWithout({ nodes }: ClusterTable, format: number): ClusterNode[] {
-  return nodes.filter(({ state, reads = 1 }) => state !== 'left' && reads < format)
+  return currentNodes({ nodes }).filter(({ reads = 1 }) => reads < format)
 }
 
 /** Whether all members, also those that are down, can apply records of a format. */

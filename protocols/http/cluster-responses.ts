@@ -1,11 +1,12 @@
 // The response of /api/v1/cluster: plain data for `promhive cluster` and status pages.
+import type { NodeState } from './node-states.ts'
 
 export type ClusterNodeStatus = Readonly<{
   number: number
   name: string
   zone: string
   address: string
-  state: 'member' | 'draining' | 'left'
+  state: NodeState
   /** Whether the node was heard from within the last seconds. */
   alive: boolean
   silentSeconds: number

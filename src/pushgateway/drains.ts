@@ -4,6 +4,7 @@
 //
 // Only a current node gives its groups to others. The table alone cannot decide this: a node that was drained and restored while it was
 // frozen never sees itself as left. So every node records the drains that it has seen, and sends them with its requests and responses.
+import { hasLeft } from '../../protocols/http/node-states.ts'
 import type { Drains } from '../../protocols/bus/peer-message.ts'
 import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import { messageOf } from '../base/errors.ts'
@@ -61,7 +62,7 @@ export class DrainRecord {
   /** Adds the drains that another node knows, and those in this node's table. */
   learn(drains: Drains = []): void {
     const { nodes, revision: current } = this.#deps.membership.table
-    const listed = nodes.filter(({ state }) => state === 'left').map(({ number }) => ({ node: number, revision: current }))
+    const listed = nodes.filter(hasLeft).map(({ number }) => ({ node: number, revision: current }))
     for (const { node, revision } of [...drains, ...listed]) {
       if (revision <= (this.#drains.get(node) ?? 0)) continue
       this.#drains.set(node, revision)

@@ -6,6 +6,7 @@
 //
 // A node that was drained (drains.ts) gives its groups to nobody until it is a member again and has reconciled them: it takes a member's
 // groups in place of its own, and keeps only the changes that it has acknowledged while it could not reach any member.
+import { otherNodes } from '../../protocols/http/node-states.ts'
 import type { PushgatewayRequest, PushgatewayStep } from '../../protocols/bus/peer-message.ts'
 import type { PeerResponse, PushgatewayResponses, SendToPeer } from '../../protocols/bus/peer-responses.ts'
 import { utf8Bytes } from '../base/bytes.ts'
@@ -277,7 +278,7 @@ export class PushReplication {
   /** The other members, including those that are down. */
   #others(): Peer[] {
     const { number: own, table } = this.#deps.peers.membership
-    return table.nodes.filter(({ number, state }) => number !== own && state !== 'left')
+    return otherNodes(table, own)
   }
 
   #versionsOf(labels: GroupLabels): GroupVersions {

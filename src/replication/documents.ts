@@ -9,6 +9,7 @@
 //
 // Only members save. A drained node still follows the others, and cannot bring a deleted document back when it rejoins, because a hive
 // keeps each deletion for ever. Versions are ordered by their parents; their times only decide between conflicting versions.
+import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { documentSubjects } from '../../protocols/bus/subjects.ts'
 import type { DocumentDigests, DocumentLock } from '../../protocols/bus/document-messages.ts'
@@ -199,7 +200,7 @@ export class DocumentReplication implements Sharing {
   }
 
   #members(): readonly NodeId[] {
-    return this.#deps.membership.table.nodes.flatMap(({ number, state }) => (state === 'left' ? [] : [number]))
+    return currentNodes(this.#deps.membership.table).map(({ number }) => number)
   }
 
   /** Members do not poll a drained node, so a change that is stored only there would be lost. */

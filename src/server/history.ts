@@ -1,4 +1,5 @@
 // The history of a server with a bucket. Loaded only with --objstore.config-file or --objstore.config.
+import { currentNodes } from '../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { cacheBytes } from '../base/memory/memory-budget.ts'
@@ -370,6 +371,6 @@ function shareOf(membership: HistoryOfHive['hive']['membership']): Pick<HiveShip
   const { number, work } = membership
   return {
     isOwn: () => work.isOwn(taskItem('history')),
-    rank: () => membership.table.nodes.filter(({ state }) => state !== 'left').findIndex((node) => node.number === number),
+    rank: () => currentNodes(membership.table).findIndex((node) => node.number === number),
   }
 }

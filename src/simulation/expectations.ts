@@ -1,4 +1,5 @@
 // The statements of a script that check something at one moment. They see only what users see: responses, acks, pages and the status.
+import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf } from '../base/errors.ts'
 import { Cancel } from '../base/cancel.ts'
 import { evaluationMs, ruleSeries } from './configuration.ts'
@@ -55,14 +56,14 @@ function lastPaged(host: string, status: string): Check {
 
 function hasMembers(names: string): Check {
   return async ({ nodes }) => {
-    const lists = nodes.map(({ membership }) => membership.table.nodes.flatMap(({ name, state }) => (state === 'left' ? [] : [name])))
+    const lists = nodes.map(({ membership }) => currentNodes(membership.table).map(({ name }) => name))
     return differs([...new Set(lists.map((list) => list.sort().join(' ')))].join(' and '), names)
   }
 }
 
 function haveLeft(least: string): Check {
   return async ({ nodes }) => {
-    const count = nodes[0]?.membership.table.nodes.filter(({ state }) => state === 'left').length ?? 0
+    const count = nodes[0]?.membership.table.nodes.filter(hasLeft).length ?? 0
     return count >= Number(least) ? null : `found ${count}`
   }
 }

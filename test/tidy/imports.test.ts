@@ -78,7 +78,15 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/incidents': ['src/base', 'src/model', 'src/ports', 'src/template', 'src/rules', 'src/alerting', 'protocols', 'cluster/shared-state'],
   'src/dashboards': ['src/base', 'src/ports', 'src/documents', 'src/yaml', 'protocols/http'],
   'src/tracing': ['src/base', 'src/model', 'src/ports', 'src/config', 'protocols/otlp'],
-  'src/pushgateway': ['src/base', 'src/model', 'src/ports', 'protocols/bus', 'protocols/exposition', 'protocols/gob'],
+  'src/pushgateway': [
+    'src/base',
+    'src/model',
+    'src/ports',
+    'protocols/bus',
+    'protocols/exposition',
+    'protocols/gob',
+    'protocols/http/node-states.ts',
+  ],
   'src/config': [
     'src/base',
     'src/model',

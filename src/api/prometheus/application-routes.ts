@@ -1,5 +1,6 @@
 // Endpoints for the web application that Prometheus' API doesn't have: the parts of a query, running queries,
 // and the embedded Alertmanager.
+import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { ListedDashboard } from '../../../protocols/http/dashboards.ts'
 import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
@@ -43,7 +44,7 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
         const warnings = new Set<string>()
         const targetCounts = await targets.counts({}, warnings)
         const targetsDown = targetCounts.reduce((sum, { health, count }) => sum + (health === 'down' ? count : 0), 0)
-        const nodesSilent = cluster?.status().nodes.filter(({ state, alive }) => state !== 'left' && !alive).length ?? 0
+        const nodesSilent = cluster?.status().nodes.filter((node) => !hasLeft(node) && !node.alive).length ?? 0
         const counts = { firing: 0, pending: 0 }
         const severities = new Map<string, number>()
         for (const group of options.agent ? [] : await rules.groups(warnings)) {

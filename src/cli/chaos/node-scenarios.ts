@@ -1,5 +1,6 @@
 // Scenarios with faults of the nodes of a hive.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { flipBits } from './damage.ts'
 import { clusterStatus, order, rangeQuery } from './node-api.ts'
 import { until } from './catch-up.ts'
@@ -85,7 +86,7 @@ export const nodeScenarios: readonly Scenario[] = [
       await wait()
       await order(first!.url, 'drain', leaving!.name)
       await until(`${leaving!.name} has left`, moveMsMax, async () =>
-        (await clusterStatus(first!.url)).nodes.some(({ name, state }) => name === leaving!.name && state === 'left'),
+        (await clusterStatus(first!.url)).nodes.some((node) => node.name === leaving!.name && hasLeft(node)),
       )
       await leaving!.stop()
       over()

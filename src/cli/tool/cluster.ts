@@ -1,5 +1,6 @@
 // `promhive cluster`: shows the state of a hive, and passes orders to it through any of its nodes. Exit codes: 0 success, 1 failure.
 import { Command } from 'commander'
+import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { natsFullText, type ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
@@ -211,7 +212,7 @@ function pauseText(until: string | undefined): string {
 export function printStatus(status: ClusterStatus): string[] {
   const rows = status.nodes.map((node) => [
     node.name,
-    node.state === 'left' ? 'left' : node.alive ? node.state : `silent for ${node.silentSeconds} s`,
+    hasLeft(node) ? 'left' : node.alive ? node.state : `silent for ${node.silentSeconds} s`,
     node.zone,
     node.address,
     String(node.shards),
@@ -223,7 +224,7 @@ export function printStatus(status: ClusterStatus): string[] {
   const alive = new Set(status.nodes.filter((node) => node.alive).map(({ name }) => name))
   const lost = status.shards.filter(({ ready }) => !ready.some((name) => alive.has(name))).length
   // Older nodes do not report their configuration
-  const configured = status.nodes.filter((node) => node.alive && node.state !== 'left' && (node.configuration ?? '') !== '')
+  const configured = status.nodes.filter((node) => node.alive && !hasLeft(node) && (node.configuration ?? '') !== '')
   const groups = [...new Set(configured.map(({ configuration }) => configuration))].map((configuration) =>
     configured
       .filter((node) => node.configuration === configuration)

@@ -1,5 +1,6 @@
 // Shares the history's state (state.ts) between the nodes of a hive. It needs no consensus: deletions are only ever added, and an old
 // coverage is still true of the sources that it names. A node pulls when another one announces a change, and at regular intervals.
+import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import { decodeJsonText, encodeJsonText, type JsonText, type RequestSubject } from '../../../protocols/bus/subject.ts'
@@ -68,7 +69,7 @@ export class StateExchange {
   /** Includes nodes that seem to be down, because a node that has just started has not yet received everyone's heartbeats. */
   #others(): NodeId[] {
     const { table, number: own } = this.#deps.membership
-    return table.nodes.flatMap(({ number, state }) => (number === own || state === 'left' ? [] : [number]))
+    return otherNodes(table, own).map(({ number }) => number)
   }
 
   /** Null if the node is down, has no bucket, or runs an earlier release. */

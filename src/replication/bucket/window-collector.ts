@@ -1,6 +1,7 @@
 // Collects the samples of all shards in one time window, usually two hours, on the node that uploads them to a bucket
 // (src/replication/bucket/hive-shipping.ts). For each shard, one node with an in-sync replica writes the window as blocks, which this
 // node then fetches.
+import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { largest, smallest } from '../../base/extremes.ts'
@@ -98,8 +99,8 @@ function mostFreeBytes(membership: WindowCollectorDependencies['membership'], no
 function sharesOf(membership: WindowCollectorDependencies['membership'], startMs: number): ReadonlyMap<number, number[]> {
   const { number: own, table } = membership
   const shares = new Map<number, number[]>()
-  for (const { number, state } of table.nodes)
-    if (number === own || (state !== 'left' && membership.isAlive(number))) shares.set(number, [])
+  for (const node of table.nodes)
+    if (node.number === own || (!hasLeft(node) && membership.isAlive(node.number))) shares.set(node.number, [])
   table.rows.forEach(({ ready }, shard) => {
     const live = ready.filter((one) => shares.has(one))
     const roomy = live.filter((one) => (membership.diskOf(one)?.freeBytes ?? Infinity) >= mostFreeBytes(membership, live) / 2)

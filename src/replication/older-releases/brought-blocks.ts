@@ -3,6 +3,7 @@
 // no node needs the blocks, it removes the directory.
 //
 //   ‹data›/promhive/brought/{blocks/‹ULID›/…, told-‹node›}
+import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { every, type Clock } from '../../ports/clock.ts'
@@ -50,8 +51,8 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
     notifying.delete(node)
   }
   const poll = (): void => {
-    const nodes = allRead(membership.table, recordFormats.repairs) ? [] : membership.table.nodes
-    const missing = nodes.filter(({ number, state }) => state !== 'left' && !disk.exists(markerOf(number)))
+    const nodes = allRead(membership.table, recordFormats.repairs) ? [] : currentNodes(membership.table)
+    const missing = nodes.filter(({ number }) => !disk.exists(markerOf(number)))
     for (const { number } of missing) if (!notifying.has(number) && membership.isAlive(number)) void notify(number)
     if (missing.length > 0) return
     stop()

@@ -1,5 +1,6 @@
 // Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data. The caller runs the
 // command on this node.
+import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
@@ -25,10 +26,8 @@ export async function orderOthers<Order extends AdminOrder>(
   own: Promise<unknown> = Promise.resolve(),
 ): Promise<Map<string, PeerResponse<Order> | Error>> {
   const before = membership.table
-  const recipients = before.nodes.filter(
-    ({ number, name, state }) =>
-      state !== 'left' &&
-      (only === undefined ? ['cleanTombstones', 'verify'].includes(order.kind) || membership.isAlive(number) : name === only),
+  const recipients = currentNodes(before).filter(({ number, name }) =>
+    only === undefined ? ['cleanTombstones', 'verify'].includes(order.kind) || membership.isAlive(number) : name === only,
   )
   const failures = new Map<number, string>()
   const demandAllShards = (): void => {

@@ -1,5 +1,6 @@
 // Status pages show the whole hive: every node answers with the targets, metadata and rule groups of all nodes.
 // Answers are streamed in pieces, so that their size is not limited.
+import { otherNodes } from '../../../protocols/http/node-states.ts'
 import { targetKey } from '../../api/prometheus/target-selection.ts'
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -152,7 +153,7 @@ export function requestEveryone({
     async request<Q, A>(channel: Channel<Q, A>, payload: Q, onMissing?: OnMissing): Promise<A> {
       const shared = hiveChannels.get(channel.name)
       if (shared === undefined) return request(channel, payload)
-      const members = membership.table.nodes.filter(({ number, state }) => number !== membership.number && state !== 'left')
+      const members = otherNodes(membership.table, membership.number)
       const others = members.filter(({ number }) => membership.isAlive(number))
       for (const member of members) if (!others.includes(member)) onMissing?.(member.name, false)
       const own = request(shared.channel, payload)

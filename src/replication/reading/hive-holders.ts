@@ -7,6 +7,7 @@
 // ends of the logs. It then makes a last attempt, in which nodes that are partitioned from NATS may respond too, if they have every record
 // that any node knows of. If that fails as well, it reads a partial replica. Unreadable shards and possibly missing samples are reported to
 // the caller as gaps (src/storage/shared/gaps.ts).
+import { currentNodes, hasLeft } from '../../../protocols/http/node-states.ts'
 import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -413,13 +414,13 @@ export class HiveHolders implements SeriesHolders {
     }
     const isWorthIt = (node: NodeId): boolean =>
       this.#isReached(node) || this.#clock.monotonicMs() - (this.#polledMs.get(node) ?? -Infinity) > pingEveryMs
-    const members = table.nodes.filter((one) => one.state !== 'left')
+    const members = currentNodes(table)
     const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
     // Nodes that fail are left out of the view.
     await Promise.allSettled(nodes.map((one) => sendRequest(one.number)))
     // Any member that did not respond may have written unknown records, even one that counts as down: it may have restarted on the other
     // side of a partition.
-    const isUnreached = ({ number: node, state }: ClusterNode): boolean => state !== 'left' && !reached.has(node)
+    const isUnreached = (node: ClusterNode): boolean => !hasLeft(node) && !reached.has(node.number)
     // The poll may have brought a newer table with more nodes.
     const isAnyUnreached = table.nodes.some(isUnreached) || this.#membership.table.nodes.some(isUnreached)
     const isOutdated = (shard: ShardId): boolean => {

@@ -1,6 +1,7 @@
 // Collects the appends that a query must not see (src/storage/shared/isolation.ts). In a hive, every node writes, so each query requests a
 // list of unfinished appends from every node. A list that was published in advance would hide samples that have been acknowledged since.
 // The responses also say how far the logs have come, which gives the query a read index without another request.
+import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-report.ts'
@@ -57,8 +58,9 @@ function readIndex(
 ): ReadIndex | undefined {
   const offsets = rows.map(() => 0)
   const leaders: number[] = []
-  for (const { number, state } of nodes) {
-    if (state === 'left' && reports.get(number) === null) continue
+  for (const node of nodes) {
+    const { number } = node
+    if (hasLeft(node) && reports.get(number) === null) continue
     const progress = reports.get(number)?.progress
     if (progress?.revision !== revision) return undefined
     progress.offsets.forEach((offset, shard) => (offsets[shard] = Math.max(offsets[shard]!, offset)))

@@ -1,6 +1,7 @@
 // Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node announces each foreign
 // block that it has, every replica notes the block as a loss, and replica-repair.ts fetches the replica's series from the block. The node
 // then removes the block.
+import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
@@ -230,7 +231,7 @@ export class BlockImports {
 
   get #others(): NodeId[] {
     const { table, number: own } = this.#deps.membership
-    return table.nodes.flatMap(({ number, state }) => (state === 'left' || number === own ? [] : [number]))
+    return otherNodes(table, own).map(({ number }) => number)
   }
 
   /** Takes note of another node's state, and returns this node's. */

@@ -1,6 +1,7 @@
 // Raises the wanted number of shards in the table when the hive has more nodes than shards, or a shard that this node leads has too many
 // series. shard-splitter.ts then does the splits. A split cannot be undone, so the condition must hold for a long time while all members
 // are up. A rolling replacement of nodes or a burst of series therefore causes no split.
+import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -57,7 +58,7 @@ export class AutoSplit {
     const { membership, logger } = this.#deps
     const { table, isPartitioned } = membership
     const shards = table.rows.length
-    const nodes = table.nodes.filter(({ state }) => state !== 'left')
+    const nodes = currentNodes(table)
     const isCalm = !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
     // No other split may be pending, and all nodes must run a release that supports splits.
     const mayGrow = isCalm && shards === wantedShards(table) && shards < hiveShardsMax && allRead(table, recordFormats.splits)

@@ -2,6 +2,7 @@
 // marker to the shard's log: an empty record with twice the shard's modulus. Each replica splits when it reaches that record
 // (replica-split.ts), and one of their nodes then adds the child to the table (log-changes.ts). A marker has no effect on a replica that
 // already has its modulus, so any node may safely repeat a marker.
+import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { nextToSplit, wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
@@ -61,7 +62,7 @@ export class ShardSplitter {
   #obstacle(shard: ShardId): string | null {
     const { membership } = this.#deps
     const { rows, nodes } = membership.table
-    const down = nodes.filter(({ number, state }) => state !== 'left' && !membership.isAlive(number))
+    const down = currentNodes(membership.table).filter(({ number }) => !membership.isAlive(number))
     if (down.length > 0) return `waiting until ${down.map(({ name }) => name).join(' and ')} responds or is drained`
     const { ready, learning, partial = [] } = rows[shard]!
     const space = diskSpaceOf(membership)
@@ -81,7 +82,7 @@ export class ShardSplitter {
     const { table } = membership
     const [shards, wanted] = [table.rows.length, wantedShards(table)]
     if (shards !== this.#seen.shards || wanted !== this.#seen.wanted) this.#seen = { shards, wanted, revision: table.revision }
-    return table.nodes.every(({ number, state }) => state === 'left' || membership.revisionOf(number) >= this.#seen.revision)
+    return currentNodes(table).every(({ number }) => membership.revisionOf(number) >= this.#seen.revision)
   }
 
   async #poll(): Promise<void> {

@@ -2,6 +2,7 @@
 // node with a newer epoch, which normally follows a restart. A node that is gone sends no such record. So once a removed node has been down
 // for six hours, the planner appends an empty record in its name, with a newer epoch, to each shard. Going through the log makes all
 // replicas release the series at the same offset.
+import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Log } from '../../../cluster/ports.ts'
@@ -19,8 +20,9 @@ export function releaseDepartedWriters(deps: DepartedWritersDependencies): () =>
   const { membership, clock } = deps
   const done = new Set<NodeId>()
   const poll = async (): Promise<void> => {
-    for (const { number, state } of membership.table.nodes) {
-      if (state !== 'left' || membership.sinceHeartbeatMs(number) < downMsMin) done.delete(number)
+    for (const node of membership.table.nodes) {
+      const { number } = node
+      if (!hasLeft(node) || membership.sinceHeartbeatMs(number) < downMsMin) done.delete(number)
       else if (isPlanner(membership) && !done.has(number)) {
         // An epoch is the start time of a process in seconds. The middle of the last six hours is after the node's last start, so an epoch
         // from that time supersedes the last run. That time is also before any future start, so replicas would still accept the node's

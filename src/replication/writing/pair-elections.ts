@@ -1,6 +1,7 @@
 // Lets one node of a hive run the elections of HA pairs (src/pairs/election/), because the writes of a pair may arrive at any node. The
 // elector is the live node with the lowest number. A node that cannot reach the elector runs the election itself, so that writes never
 // depend on NATS.
+import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
@@ -28,9 +29,10 @@ export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infin
   serve(bus, subjects.pairElections(membership.number), electHere)
   const skippedUntilMs = new Map<number, number>()
   const request: Elect = async (claims) => {
-    for (const { number, state } of membership.table.nodes) {
+    for (const node of membership.table.nodes) {
+      const { number } = node
       if (number === membership.number || membership.isPartitioned) break
-      if (state === 'left' || !membership.isAlive(number) || clock.monotonicMs() < (skippedUntilMs.get(number) ?? 0)) continue
+      if (hasLeft(node) || !membership.isAlive(number) || clock.monotonicMs() < (skippedUntilMs.get(number) ?? 0)) continue
       try {
         return await sendRequest(bus, subjects.pairElections(number), claims, deadlineMs)
       } catch {

@@ -1,4 +1,5 @@
 // The state of the hive for the API and /metrics, from this node's membership.
+import { currentNodes, hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { withoutCredentials } from '../../model/net/url.ts'
@@ -33,7 +34,7 @@ export function clusterBackend(
   const find = (asked: string): ClusterNode => {
     const { nodes } = membership.table
     const named = nodes.filter(({ name }) => name === asked)
-    const found = named.find(({ state }) => state !== 'left') ?? named.at(-1) ?? nodes.find(({ number }) => String(number) === asked)
+    const found = named.find((node) => !hasLeft(node)) ?? named.at(-1) ?? nodes.find(({ number }) => String(number) === asked)
     if (found !== undefined) return found
     const names = [...new Set(nodes.map(({ name }) => name))].join(', ')
     throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, { node: asked })
@@ -108,11 +109,9 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const short = underReplicatedShards(membership)
   const leaving = table.nodes.filter(({ state }) => state === 'draining')
   const { here } = membership
-  const members = table.nodes.filter(({ state }) => state !== 'left').length
+  const members = currentNodes(table).length
   const isThere = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
-  const wrongClocks = table.nodes.filter(
-    ({ number, state }) => state !== 'left' && membership.isAlive(number) && membership.clocks.isWrong(number),
-  )
+  const wrongClocks = currentNodes(table).filter(({ number }) => membership.isAlive(number) && membership.clocks.isWrong(number))
   const steps = [
     ...wrongClocks.map(({ name }) => `the clock of ${name} is wrong`),
     ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
@@ -157,7 +156,7 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
     samples: samples.map(([labels, value]) => ({ suffix: '', labels, value })),
   })
   const alive = (node: ClusterNode): boolean => membership.isAlive(node.number)
-  const members = table.nodes.filter(({ state }) => state !== 'left')
+  const members = currentNodes(table)
   return [
     gauge('nodes', 'Nodes of the hive that have not left it.', [
       [['alive', 'true'], members.filter(alive).length],

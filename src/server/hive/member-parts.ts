@@ -1,4 +1,5 @@
 // Starts and connects the parts of replication on a node of a hive, once its storage is open.
+import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -165,8 +166,8 @@ function unsettledLogs({ membership, workers, hiveLog }: MemberStorageDependenci
 
 /** Called if NATS has no table: asks the other members whether they have contact with the hive on other NATS servers. */
 async function findOthers(membership: Membership, peers: Peers): ReturnType<FindOthers> {
-  const { nodes, revision } = membership.table
-  const others = nodes.filter(({ number, state }) => state !== 'left' && number !== membership.number)
+  const { revision } = membership.table
+  const others = otherNodes(membership.table, membership.number)
   const views = await Promise.allSettled(
     others.map(({ number }) => peers.request(number, { kind: 'look', shards: [], revision }, viewDeadlineMs)),
   )

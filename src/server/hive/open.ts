@@ -1,5 +1,6 @@
 // Opens a node of a hive: its membership, and the storage functions that differ from those of a single node.
 // Only loaded if --cluster.nats is set.
+import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { Logger } from '../../base/logger.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
@@ -94,6 +95,6 @@ export async function openHiveNode(
     await hive.membership.leave()
   }
   const { clocks, table } = hive.membership
-  const clockChecked = clocks.whenCompared(table.nodes.filter(({ state }) => state !== 'left').length - 1)
+  const clockChecked = clocks.whenCompared(currentNodes(table).length - 1)
   return { hive, storage, clockChecked, leave }
 }

@@ -1,5 +1,6 @@
 // Warns of setups in which results depend on the node that does the work: in the log, and in the status of the hive.
 // Some show in this node's settings. For the others, nodes publish checksums of what must be equal, and compare them.
+import { currentNodes, otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { hashOf } from '../../../cluster/placement/plan-work.ts'
 import type { WorkItem } from '../../../cluster/placement/work-owner.ts'
@@ -88,9 +89,9 @@ export class SetupWarnings {
 
   *#differences(own: SetupSummary): Iterable<Readonly<{ key: string; node: string; warning: string }>> {
     const { membership } = this.#deps
-    for (const { number, name: node, state } of membership.table.nodes) {
+    for (const { number, name: node } of otherNodes(membership.table, own.node)) {
       const other = this.#summaries.get(number)
-      if (other === undefined || number === own.node || state === 'left' || !membership.isAlive(number)) continue
+      if (other === undefined || !membership.isAlive(number)) continue
       // Nodes with different configurations tell each other their targets, so none is left out (inventories.ts)
       const isConfiguredAlike = membership.configurationOf(number) === membership.configurationOf(own.node)
       for (const kind of isConfiguredAlike ? (['flags', 'jobs'] as const) : (['flags'] as const)) {
@@ -135,7 +136,7 @@ function* ownWarnings({ settings, config, isBucketDirectory, membership }: Setup
   if (isBucketDirectory)
     yield 'A FILESYSTEM bucket must be the same directory on all nodes. Mount a shared file system, or use object storage'
   // Nodes that reach each other on loopback, like those of `npm run hive`, run on one machine
-  if (membership.table.nodes.every(({ state, address }) => state === 'left' || isLoopbackUrl(address))) return
+  if (currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))) return
   // The embedded Pushgateways have the same groups, and a prober reports on its `target`, not on its own machine
   const gatewayPorts = flags['pushgateway.web.listen-address'].map((address) => /:(\d+)$/.exec(address)?.[1])
   const isSameEverywhere = (url: string): boolean => /[?&]target=/.test(url) || gatewayPorts.includes(/:(\d+)\//.exec(url)?.[1] ?? '')

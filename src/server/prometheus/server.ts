@@ -4,6 +4,7 @@
 //   start: configuration ─▶ storage (replay) and listeners (status 503 until ready) ─▶ ready ─▶ rules, notifier, discovery, scraping
 //   stop:  discovery, scraping ─▶ rules ─▶ notifier (drains) ─▶ listeners ─▶ storage (snapshots)
 import { hostname } from 'node:os'
+import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -363,7 +364,7 @@ export class Server {
       dataDirectory,
       alertmanagerDirectory,
       pushedGroups: this.#deps.pushedGroups,
-      isDrained: () => member !== null && nodeOf(member.hive.membership.table, member.hive.membership.number)?.state === 'left',
+      isDrained: () => member !== null && hasLeft(nodeOf(member.hive.membership.table, member.hive.membership.number)),
       catchUp,
       orderOthers,
       repair: member?.storage.repair,

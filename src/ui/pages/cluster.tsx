@@ -1,5 +1,6 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are behind the log.
 import { Hexagon } from 'lucide'
+import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { natsFullText, type ClusterStatus, type ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { Empty } from '../design/empty.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
@@ -30,7 +31,7 @@ export default function ClusterPage() {
     )
   }
   const status = answer.data
-  const members = status.nodes.filter(({ state }) => state !== 'left')
+  const members = currentNodes(status)
   const down = members.filter(isDown)
   const shards = shardHealth(status, replicas)
   const count = (state: string): number => shards.filter((shard) => shard.state === state).length

@@ -1,4 +1,5 @@
 // Derives the health of nodes, shards and replicas from the status of a hive.
+import { currentNodes, hasLeft } from '../../../../protocols/http/node-states.ts'
 import type { ClusterNodeStatus, ClusterStatus, ReplicaStatus } from '../../../../protocols/http/cluster-responses.ts'
 import type { StateKind } from '../../design/state.tsx'
 import { largest } from '../../graphs/extremes.ts'
@@ -7,7 +8,7 @@ import { countText } from '../../text.ts'
 /** A smaller number of waiting records is normal. */
 const behindMin = 50
 
-export const isDown = ({ state, alive }: ClusterNodeStatus): boolean => state !== 'left' && !alive
+export const isDown = (node: ClusterNodeStatus): boolean => !hasLeft(node) && !node.alive
 
 /** How far the slowest of these replicas is behind the log. */
 export function lagText(replicas: readonly ReplicaStatus[]): string {
@@ -27,7 +28,7 @@ export type ShardHealth = Readonly<{
 }>
 
 export function shardHealth({ nodes, shards, copies }: ClusterStatus, reports: readonly ReplicaStatus[]): readonly ShardHealth[] {
-  const members = nodes.filter(({ state }) => state !== 'left')
+  const members = currentNodes({ nodes })
   const reportsByShard = Map.groupBy(reports, ({ shard }) => shard)
   return shards.map(({ ready, copying }, number) => {
     const own = reportsByShard.get(number) ?? []

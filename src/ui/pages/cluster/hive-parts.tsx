@@ -1,4 +1,5 @@
 // The sections of the hive's page: a card for each node, replicas that are being copied, and a tile for each shard.
+import { hasLeft } from '../../../../protocols/http/node-states.ts'
 import type { ClusterStatus, ReplicaStatus } from '../../../../protocols/http/cluster-responses.ts'
 import { Chips, stateChips } from '../../design/choices.tsx'
 import { Summary } from '../../design/disclosure.tsx'
@@ -18,7 +19,7 @@ export const Nodes = ({ status, replicas }: Props) => (
     <ul class={styles.nodes}>
       {status.nodes.map((node) => {
         const { name, number, state, zone, address, shards, copying, workPercent, disk } = node
-        const kind = state === 'left' ? 'off' : isDown(node) ? 'bad' : state === 'draining' ? 'waiting' : 'good'
+        const kind = hasLeft(node) ? 'off' : isDown(node) ? 'bad' : state === 'draining' ? 'waiting' : 'good'
         return (
           <li key={number} data-state={kind}>
             <div>
@@ -28,7 +29,7 @@ export const Nodes = ({ status, replicas }: Props) => (
               </State>
             </div>
             <p class="quiet small name">{[address, zone && `zone ${zone}`].filter(Boolean).join(', ')}</p>
-            {state !== 'left' && (
+            {!hasLeft(node) && (
               <dl>
                 <dt>Shards</dt>
                 <dd>
