@@ -1,13 +1,14 @@
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
-import { faultTests, longTests } from './test/support/long-tests.ts'
-
-const long = Object.keys(longTests)
+import { filesByTier } from './test/support/runner/tiers.ts'
 
 /** Files that take long, the longest first. A clean clone has no durations of an earlier run to go by. */
 const longest = [
+  'e2e/hive-paging',
   'twin/twin',
+  'e2e/hive-split',
+  'e2e/hive-upgrade',
   'twin/notifications',
   'e2e/web-application',
   'sim/hive-scripts',
@@ -28,6 +29,14 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+const tierOptions = {
+  // One process runs many files, so it loads and optimizes the sources once. A file must leave nothing behind
+  quick: { isolate: false },
+  system: { isolate: false },
+  // One file at a time and after all others, so that no test disturbs a measurement
+  resources: { maxWorkers: 1, sequence: { groupOrder: 1 } },
+}
+
 export default defineConfig({
   test: {
     setupFiles: ['./test/support/setup.ts'],
@@ -44,13 +53,7 @@ export default defineConfig({
     // Twice the cores of a small machine, because many tests wait for other programs
     maxWorkers: 4,
     sequence: { sequencer: LongestFirst },
-    reporters: [process.env['CI'] ? 'default' : 'dot', './test/support/summary-reporter.ts'],
-    projects: [
-      // Each of these has a process of its own, because some measure its memory
-      { extends: true, test: { name: 'long', include: long } },
-      // One process runs many files, so it loads and optimizes the sources once. A file must leave nothing behind
-      { extends: true, test: { name: 'quick', include: ['test/**/*.test.ts'], exclude: [...long, ...faultTests], isolate: false } },
-      { extends: true, test: { name: 'faults', include: faultTests, isolate: false } },
-    ],
+    reporters: [process.env['CI'] ? 'default' : 'dot', './test/support/runner/summary-reporter.ts'],
+    projects: Array.from(filesByTier(), ([name, include]) => ({ extends: true, test: { name, include, ...tierOptions[name] } })),
   },
 })

@@ -1,11 +1,11 @@
 // npm run test:mutations. See test/README.md.
 import { globSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { dirname, join, matchesGlob } from 'node:path'
+import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { seededRng } from '../../src/base/rng.ts'
-import { faultTests, longTests } from '../support/long-tests.ts'
+import { tierOf } from '../support/runner/tiers.ts'
 import { root } from '../tidy/source.ts'
 import { instrument, type Mutant } from './mutants.ts'
 import { findReached, tryMutants, type Test } from './processes.ts'
@@ -86,8 +86,7 @@ function report(mutants, caught, reaching): boolean {
 
 const paths = find(positionals.length > 0 ? positionals : mutatedFiles)
 const { total, mutants, program } = draw(paths, Number(options.sample ?? Infinity))
-const slow = [...Object.keys(longTests), ...faultTests]
-const files = find(options.tests ?? testFiles).filter((file) => !slow.some((glob) => matchesGlob(file, glob)) && loadsAny(file, paths))
+const files = find(options.tests ?? testFiles).filter((file) => tierOf(file) === 'quick' && loadsAny(file, paths))
 console.log(`${mutants.length} of ${total} mutants in ${paths.length} files; ${files.length} files of tests`)
 
 const shareOf = (job) => files.filter((_, i) => i % jobs.length === job)

@@ -124,7 +124,7 @@ export type Route = Readonly<{
   compress?: boolean
   /** The route is also served without the route prefix, if there is one. A text is its path there. */
   alsoAtRoot?: boolean | string
-  /** The handler reads the body itself, and reserves memory for it. test/e2e/request-memory.test.ts needs to know its format. */
+  /** The handler reads the body itself, and reserves memory for it. test/e2e/request-memory.resources.test.ts needs to know its format. */
   ownBody?: boolean
   /** After the handler has succeeded, the access file is read again. The request fails if that file is invalid. */
   reloadsAccess?: boolean

@@ -1,6 +1,6 @@
 // Estimates from the bytes of a text how much memory it takes once it is parsed. Its size says little: three bytes of YAML can take two
 // kilobytes. So the characters that begin or separate values have weights, wherever they are. The weights are measured growth of the
-// process, with garbage; test/e2e/request-memory.test.ts checks them with the worst known texts.
+// process, with garbage; test/e2e/request-memory.resources.test.ts checks them with the worst known texts.
 
 /** Bytes of memory, by the value of a byte. */
 export type TextCost = Uint16Array

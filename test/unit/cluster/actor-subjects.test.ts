@@ -1,4 +1,4 @@
-// The limits of the subjects for other programs. test/e2e/hive-subjects.test.ts uses them in a real hive.
+// The limits of the subjects for other programs. test/e2e/hive-subjects.long.test.ts uses them in a real hive.
 import { expect, it } from 'vitest'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { actorSubjects } from '../../../src/server/hive/actor-subjects.ts'

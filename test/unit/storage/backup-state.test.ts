@@ -1,4 +1,4 @@
-// What a backup has besides samples, from the files of several nodes. Saved documents are in test/sim/saved-documents.test.ts.
+// What a backup has besides samples, from the files of several nodes. Saved documents are in test/sim/saved-documents.quick.test.ts.
 import { expect, it } from 'vitest'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, encodeNotification } from '../../../protocols/alertmanager/notification.ts'

@@ -1,4 +1,4 @@
-// test/e2e/machines.test.ts runs the query itself.
+// test/e2e/machines.long.test.ts runs the query itself.
 import { expect, it } from 'vitest'
 import { machinesOf } from '../../../src/ui/pages/overview/machine-rows.ts'
 
