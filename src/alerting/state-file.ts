@@ -11,7 +11,7 @@ import { splitDelimited, type Delimited } from '../../protocols/alertmanager/del
 import { byteBatches } from '../base/memory/byte-batches.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Timer } from '../ports/clock.ts'
-import { directoryOf, makeDurableDirectory, replaceFile, type Disk, type DiskFile } from '../ports/disk.ts'
+import { directoryOf, makeDurableDirectory, replaceFile, replaceFileAsync, type Disk, type DiskFile } from '../ports/disk.ts'
 import type { StateOptions } from './state-options.ts'
 
 /** The file is rewritten when it has grown to this many times its size after the last rewrite. */
@@ -212,24 +212,14 @@ export class StateFile {
     const [disk, path] = [this.#disk, this.#path]
     const before = this.#file ?? this.#open()
     const parts = this.#all()
-    const draft = `${path}.new`
     makeDurableDirectory(disk, directoryOf(path))
-    const file = disk.open(draft, 'create')
     let end = 0
-    try {
+    this.#file = await replaceFileAsync(disk, { path, draft: `${path}.new`, staysOpen: true }, async (file) => {
       for (const batch of byteBatches(parts, batchBytes)) {
         await file.writeSynced(batch, end)
         end += sizeOf(batch)
       }
-      await file.sync()
-      disk.rename(draft, path)
-    } catch (thrown) {
-      file.close()
-      // on a full disk, the incomplete file would take the last free bytes
-      disk.remove(draft)
-      throw thrown
-    }
-    this.#file = file
+    })
     this.#end = this.#compactedBytes = end
     try {
       // a crash may bring the old file back until the new name is synced, so nothing is durable before

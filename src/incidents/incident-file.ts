@@ -4,7 +4,7 @@
 import { frameBytesMax, framesIn } from '../../protocols/bus/incident-records.ts'
 import { byteBatches } from '../base/memory/byte-batches.ts'
 import type { Steps } from '../base/steps.ts'
-import { directoryOf, makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
+import { directoryOf, makeDurableDirectory, replaceFileAsync, type Disk, type DiskFile } from '../ports/disk.ts'
 
 const pieceBytes = 4 << 20
 const batchBytes = 256 << 10
@@ -68,24 +68,15 @@ export class IncidentFile {
    * @param onReplaced is called at the moment from which offsets refer to the new file.
    */
   async replace(frames: Iterable<Uint8Array>, onReplaced: () => void): Promise<void> {
-    const draft = `${this.#path}.new`
-    const file = this.#disk.open(draft, 'create')
+    const [path, before] = [this.#path, this.#file]
     let end = 0
-    try {
+    this.#file = await replaceFileAsync(this.#disk, { path, draft: `${path}.new`, staysOpen: true }, async (file) => {
       for (const parts of byteBatches(frames, batchBytes)) {
         const batch = Buffer.concat(parts)
         await file.writeSynced([batch], end)
         end += batch.length
       }
-      this.#disk.rename(draft, this.#path)
-    } catch (thrown) {
-      file.close()
-      // On a full disk, the incomplete file would take the last free bytes
-      this.#disk.remove(draft)
-      throw thrown
-    }
-    const before = this.#file
-    this.#file = file
+    })
     this.bytes = end
     // Both files have the same incidents, so the name matters only from the next append on
     this.#isNameDurable = false

@@ -86,14 +86,52 @@ export function makeDurableDirectory(disk: Disk, path: string): void {
   disk.syncDirectory(at < 0 ? '.' : parent || '/')
 }
 
-/** Replaces or creates a file. After a crash, it has either its old or its new content. */
-export function replaceFile(disk: Disk, path: string, bytes: Uint8Array, temporary = `${path}.tmp`): void {
-  disk.write(temporary, bytes)
-  const file = disk.open(temporary, 'append')
-  file.syncNow()
-  file.close()
-  disk.rename(temporary, path)
+/** Replaces or creates a file. After a crash, it has either its old or its new content. A failure leaves no draft behind. */
+export function replaceFile(disk: Disk, path: string, bytes: Uint8Array, draft = `${path}.tmp`): void {
+  const file = disk.open(draft, 'create')
+  try {
+    file.write(bytes, 0)
+    file.syncNow()
+    file.close()
+    disk.rename(draft, path)
+  } catch (thrown) {
+    discardDraft(disk, draft, file)
+    throw thrown
+  }
   disk.syncDirectory(directoryOf(path))
+}
+
+/**
+ * Like `replaceFile`, but `write` fills the draft, and the sync does not block the thread. Resolves to the new file.
+ * The caller syncs the directory, because it may have to switch to the new file even if that sync fails.
+ */
+export async function replaceFileAsync(
+  disk: Disk,
+  { path, draft, staysOpen = false }: Readonly<{ path: string; draft: string; staysOpen?: boolean }>,
+  write: (file: DiskFile) => Promise<void> | void,
+): Promise<DiskFile> {
+  const file = disk.open(draft, 'create')
+  try {
+    await write(file)
+    await file.sync()
+    // Some network file systems report errors only on closing, or cannot rename an open file
+    if (!staysOpen) file.close()
+    disk.rename(draft, path)
+  } catch (thrown) {
+    discardDraft(disk, draft, file)
+    throw thrown
+  }
+  return file
+}
+
+/** On a full disk, an incomplete draft would take the last free bytes. */
+function discardDraft(disk: Disk, draft: string, file: DiskFile): void {
+  try {
+    file.close()
+    disk.remove(draft)
+  } catch {
+    // The error of the write names the cause, and the next attempt overwrites the draft
+  }
 }
 
 /** For a file at a default place, such as the home directory. Services often may not look there, which is no error. */

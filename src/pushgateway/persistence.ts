@@ -12,7 +12,7 @@ import { Serial } from '../base/serial.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import { directoryOf, makeDurableDirectory, replaceFile, type Disk, type DiskFile } from '../ports/disk.ts'
+import { directoryOf, makeDurableDirectory, replaceFile, replaceFileAsync, type Disk, type DiskFile } from '../ports/disk.ts'
 import { readPushedFamily, valuesOf, writePushedFamily, type PushedFamily } from '../../protocols/exposition/families.ts'
 import { readGob, type GobStruct, type GobValue } from '../../protocols/gob/gob-read.ts'
 import { defineType, gobString, GobWriter } from '../../protocols/gob/gob-write.ts'
@@ -152,20 +152,8 @@ export class Persistence {
     const { disk, path } = this.#deps
     makeDurableDirectory(disk, directoryOf(path))
     this.#setAsideDamaged()
-    const draft = `${path}.in_progress`
     const bytes = writeGroups(this.#store.groups, [...this.versions.values()])
-    const file = disk.open(draft, 'create')
-    try {
-      await file.writeSynced([bytes], 0)
-      await file.sync()
-    } catch (thrown) {
-      // on a full disk, the incomplete file would take the last free bytes
-      disk.remove(draft)
-      throw thrown
-    } finally {
-      file.close()
-    }
-    disk.rename(draft, path)
+    await replaceFileAsync(disk, { path, draft: `${path}.in_progress` }, (file) => file.writeSynced([bytes], 0))
     // the journal belongs to the previous file until it has been restarted
     this.#needsRewrite = true
     await disk.syncNames(directoryOf(path))

@@ -16,7 +16,7 @@ import { messageOf } from '../base/errors.ts'
 import { isShortage } from '../base/file-errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { count, integer, list, object, text } from '../base/shape.ts'
-import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
+import { makeDurableDirectory, replaceFileAsync, type Disk } from '../ports/disk.ts'
 import { ProgressNote } from './progress-note.ts'
 import { sectionShape, type Progress } from './sections.ts'
 import type { AnnouncedBefore, Base } from '../../protocols/bus/peer-responses.ts'
@@ -139,14 +139,7 @@ export class PositionsFile implements PositionStore {
     const disk = this.#disk
     const path = `${this.#directory}/${name}`
     makeDurableDirectory(disk, this.#directory)
-    const file = disk.open(`${path}.tmp`, 'create')
-    try {
-      file.write(bytes, 0)
-      await file.sync()
-    } finally {
-      file.close()
-    }
-    disk.rename(`${path}.tmp`, path)
+    await replaceFileAsync(disk, { path, draft: `${path}.tmp` }, (file) => file.write(bytes, 0))
     await disk.syncNames(this.#directory)
   }
 

@@ -1,7 +1,7 @@
 // A bucket that is a directory (`type: FILESYSTEM`): for one machine, for disks that several machines share, and for trying things out.
 import { PromhiveError } from '../../base/errors.ts'
 import { compareText } from '../../model/labels.ts'
-import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
+import { makeDurableDirectory, replaceFileAsync, type Disk } from '../../ports/disk.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 
 /** Suffix of files that are being written. Thanos writes in place, so its half-written files cannot be distinguished from complete ones. */
@@ -56,18 +56,10 @@ export class DirectoryBucket implements Bucket {
     const draft = path + draftSuffix
     const directory = path.slice(0, path.lastIndexOf('/'))
     makeDurableDirectory(this.#disk, directory)
-    const file = this.#disk.open(draft, 'create')
-    let finished = false
-    try {
+    await replaceFileAsync(this.#disk, { path, draft }, (file) => {
       for (let at = 0; at < source.sizeBytes; at += copiedAtOnceBytes)
         file.write(source.read(at, Math.min(copiedAtOnceBytes, source.sizeBytes - at)), at)
-      await file.sync()
-      finished = true
-    } finally {
-      file.close()
-      if (!finished) this.#disk.remove(draft)
-    }
-    this.#disk.rename(draft, path)
+    })
     this.#disk.syncDirectory(directory)
   }
 
