@@ -86,7 +86,7 @@ function report(mutants, caught, reaching): boolean {
 
 const paths = find(positionals.length > 0 ? positionals : mutatedFiles)
 const { total, mutants, program } = draw(paths, Number(options.sample ?? Infinity))
-const files = find(options.tests ?? testFiles).filter((file) => tierOf(file) === 'quick' && loadsAny(file, paths))
+const files = find(options.tests ?? testFiles).filter((file) => ['quick', 'system'].includes(tierOf(file)) && loadsAny(file, paths))
 console.log(`${mutants.length} of ${total} mutants in ${paths.length} files; ${files.length} files of tests`)
 
 const shareOf = (job) => files.filter((_, i) => i % jobs.length === job)

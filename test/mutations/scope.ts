@@ -1,32 +1,39 @@
-/** The code on which durability and paging depend. */
-export const mutatedFiles = [
-  // logs, acks, fencing and the spool
-  'cluster/embedded/log*.ts',
-  'src/storage/main/{ack-tracker,log-feeder,record-sender,trim-log}.ts',
-  'src/storage/shared/publishers.ts',
-  'src/storage/worker/shard.ts',
-  'src/replication/{writing,spooling}/*.ts',
-  'src/replication/replicas/{hand-over,log-changes,lost-deletions,replica-fetcher,sealed-blocks,shard-replicas}.ts',
-  // placement
-  'cluster/placement/*.ts',
-  'protocols/bus/table-invariants.ts',
-  // snapshots, deletions and retention
-  'src/ports/disk.ts',
-  'src/storage/shared/{ledger,shard-files}.ts',
-  'src/storage/worker/{block-deletions,shard-loader,snapshot-schedule,snapshots}.ts',
-  'src/tsdb/head/delete.ts',
-  'src/tsdb/compact/plan.ts',
-  'src/retention/*.ts',
-  // the state of rules
-  'src/rules/{alerting-rule,group-records,left-series,records,uptime}.ts',
-  'src/ruler/rule-store.ts',
-  // the pipeline
-  'src/alerting/notifying/{decide,ending,group-snapshot,integration-notifier,pipeline,reason}.ts',
-  'src/alerting/{notification-log,state-file}.ts',
+// The code on which durability and paging depend. A new file that syncs, or in one of these folders, is in scope without being named.
+import { sourceFiles } from '../tidy/source.ts'
+
+const syncs = /\.(sync\(\)|(syncNow|syncDirectory|syncNames|writeSynced)\()|\breplaceFileAsync\(/
+/** Only a power cut shows whether a real disk has synced, and the simulated ones are tools of the tests. */
+const disks = /^(test|src\/simulation|src\/ports\/(node|simulated))\//
+
+const syncingFiles = sourceFiles().flatMap(({ path, text }) => (syncs.test(text) && !disks.test(path) ? [path] : []))
+
+/** From the rule to the call of a receiver, as in "One alert's journey" of ARCHITECTURE.md. */
+const alertFolders = [
+  'actors/{rule-group,notifier,alertmanager,route}',
+  'src/{rules,notifier,alerting}',
+  'src/alerting/{alerts,routing,muting,notifying}',
+  'cluster/shared-state',
 ]
 
-/** Tests that run the code in their own process. Of these, only the files of `npm test` count. */
-export const testFiles = ['test/{unit,sim}/**/*.test.ts']
+/** Code that decides what is acknowledged, kept or removed, and leaves the syncs to other files. */
+const decidingFiles = [
+  'cluster/embedded/log*.ts',
+  'cluster/placement/*.ts',
+  'protocols/bus/table-invariants.ts',
+  'src/replication/{writing,spooling}/*.ts',
+  'src/replication/replicas/{hand-over,log-changes,lost-deletions,shard-replicas}.ts',
+  'src/retention/*.ts',
+  'src/ruler/rule-store.ts',
+  'src/storage/main/{ack-tracker,log-feeder,record-sender,trim-log}.ts',
+  'src/storage/shared/{ledger,publishers}.ts',
+  'src/storage/worker/{block-deletions,shard,shard-loader,snapshot-schedule,snapshots}.ts',
+  'src/tsdb/{head/delete,compact/plan}.ts',
+]
+
+export const mutatedFiles = [...syncingFiles, ...alertFolders.map((folder) => `${folder}/*.ts`), ...decidingFiles]
+
+/** Short tests that run the code in their own process. */
+export const testFiles = ['test/unit/**/*.test.ts', 'test/sim/*.quick.test.ts']
 
 /** The share of all mutants that tests must catch. */
 export const scoreMin = 0.9

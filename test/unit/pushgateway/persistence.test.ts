@@ -91,3 +91,16 @@ it('a deletion that is only in the journal survives a crash', async () => {
   disk.crash()
   expect((await start(disk)).jobs()).toEqual(['journal'])
 })
+
+it('saves a push whose write has failed with the next one', async () => {
+  const disk = await usedDisk()
+  const { push, jobs } = await start(disk)
+  disk.onOperation = () => {
+    throw new Error('no space left')
+  }
+  await expect(push('failed')).rejects.toThrow('no space left')
+  disk.onOperation = null
+  await push('next')
+  disk.crash()
+  expect([jobs(), (await start(disk)).jobs()]).toEqual(Array(2).fill(['failed', 'file', 'journal', 'next']))
+})
