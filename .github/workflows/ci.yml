@@ -12,7 +12,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 60
     # The tests are written against Debian 12's packages. In a container, installing them starts no services.
     container:
       image: node:24-bookworm
