@@ -8,7 +8,6 @@ const longest = [
   'e2e/hive-paging',
   'twin/twin',
   'e2e/hive-split',
-  'e2e/hive-upgrade',
   'twin/notifications',
   'e2e/web-application',
   'sim/hive-scripts',
@@ -43,6 +42,8 @@ export default defineConfig({
     // FUZZ: seconds for which each test of test/fuzz draws inputs
     testTimeout: 120_000 + 3_000 * Number(process.env['FUZZ'] ?? 0),
     hookTimeout: 60_000,
+    // A poll returns as soon as it succeeds, so a long deadline costs nothing, and the default of a second fails on a busy machine
+    expect: { poll: { timeout: 30_000 } },
     pool: 'forks',
     // Node loads all files itself, as in production, so tests cannot import JSX. Vite would make each use of an import a call of a getter
     experimental: { viteModuleRunner: false, nodeLoader: false },

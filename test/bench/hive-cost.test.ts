@@ -58,7 +58,7 @@ function programOf(name) {
   if (!name.includes('@release')) return comparedServers[name === 'peer' ? 1 : 0]
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
-  return { name, command: [node, launcherOf('1d5db78', path), 'serve'] }
+  return { name, command: [node, launcherOf('69c792d5', path), 'serve'] }
 }
 
 async function startSystem(name, hasRules) {

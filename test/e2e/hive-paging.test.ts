@@ -1,6 +1,7 @@
 // The main job of a hive: three nodes with the same flags scrape real node exporters, and page through their embedded Alertmanagers.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { isLong, variants } from '../support/long-tests.ts'
 import { launcher } from '../support/hive/real-hive.ts'
 import { natsMissing } from '../support/nats/server.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
@@ -13,8 +14,11 @@ const lastTurnMs = 40_000
 
 const freeAddresses = (): Promise<string[]> => Promise.all([0, 1, 2].map(async () => `127.0.0.1:${await freePort()}`))
 
+/** With all collectors, a scrape can time out on a busy machine, which would be an outage that the test did not plan. */
+const collectors = ['--collector.disable-defaults', '--collector.time']
+
 function startExporter(address: string): Process {
-  const exporter = new Process('prometheus-node-exporter', [`--web.listen-address=${address}`])
+  const exporter = new Process('prometheus-node-exporter', [`--web.listen-address=${address}`, ...collectors])
   onTestFinished(() => exporter.stop('SIGKILL'))
   return exporter
 }
@@ -34,11 +38,13 @@ const filesOf = (exporters: readonly string[], pager: Pager, alertmanagers: read
 })
 
 describe.skipIf(missing)(`an outage gives one page and one resolution, although the node that paged is killed ${missing}`, () => {
-  it.each([
-    ['with no further settings', false, false],
-    ['with Alertmanagers that were made peers by hand', true, false],
-    ['with peers by hand, to all of which each node sends its alerts', true, true],
-  ])('%s', { timeout: 900_000 }, async (_, arePeers, sendsToAll) => {
+  it.each(
+    variants([
+      ['with no further settings', false, false],
+      ['with Alertmanagers that were made peers by hand', true, false],
+      ['with peers by hand, to all of which each node sends its alerts', true, true],
+    ]),
+  )('%s', { timeout: 900_000 }, async (_, arePeers, sendsToAll) => {
     const [addresses, gossipAddresses] = [await freeAddresses(), await freeAddresses()]
     const exporters = addresses.map(startExporter)
     const pager = await Pager.start()
@@ -95,7 +101,7 @@ function withHeartbeat(files: ReturnType<typeof filesOf>, watchdog: Pager) {
   }
 }
 
-describe.skipIf(missing)(`a hive that sends a heartbeat ${missing}`, () => {
+describe.skipIf(missing || !isLong)(`a hive that sends a heartbeat (LONG=1) ${missing}`, () => {
   it('pages once through a restart of all nodes, and does not hide the death of most of them', { timeout: 900_000 }, async () => {
     const addresses = await freeAddresses()
     const exporters = addresses.map(startExporter)

@@ -160,7 +160,7 @@ it.skipIf(natsMissing !== '')('the log and the status warn of loopback targets a
 it.skipIf(!isLong || natsMissing !== '')('an upgrade from release 0.3.0 merges the groups, and can be undone', options, async (context) => {
   const directory = temporaryDirectory()
   onTestFinished(directory.remove)
-  const released = launcherOf('1d5db78', directory.path)
+  const released = launcherOf('69c792d5', directory.path)
   if (released === '') context.skip()
   const { hive, addressOf, ready, start, push, expectOn } = await gateways()
   const upgrade = async (name, signal) => {

@@ -1,8 +1,10 @@
 // A hive grows from 2 nodes and 4 shards to 8 nodes and 32 shards under writes, and nodes are killed while shards split. One real
 // Prometheus gets the same writes, and two others the hive's remote write. They, and a server on the hive's backup, must agree.
+// Without LONG=1, it grows to 4 nodes and 8 shards.
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
+import { isLong, variants } from '../support/long-tests.ts'
 import { Writer } from '../support/hive/load.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, Process, until } from '../support/processes.ts'
@@ -11,7 +13,13 @@ import { node as runtime, program, ServerHome, type Server } from '../support/se
 import { referenceMissing, startReference } from '../twin/reference.ts'
 
 const missing = natsMissing || referenceMissing
-const oldSeries = Number(process.env['SERIES'] ?? 20_000)
+const oldSeries = Number(process.env['SERIES'] ?? (isLong ? 20_000 : 5_000))
+const [nodeCount, shardCount] = isLong ? [8, 32] : [4, 8]
+/** One of the two replicas of a shard is killed as soon as it has begun to split; later both. */
+const kills = variants([
+  { shard: 2, child: 6, count: 1 },
+  { shard: 3, child: 19, count: 2 },
+])
 const hour = 3_600_000
 const waitMs = 600_000
 const rules = 'groups: [{name: g, interval: 2s, rules: [{record: writers, expr: count(written)}]}]'
@@ -41,7 +49,7 @@ async function answer(server: Server, query: string, timeMs: number) {
   return result.map(({ metric, ...samples }) => JSON.stringify(metric, Object.keys(metric).sort()) + JSON.stringify(samples)).sort()
 }
 
-it.skipIf(missing)(`a hive grows to 8 nodes and 32 shards ${missing}`, { timeout: 3 * waitMs }, async () => {
+it.skipIf(missing)(`a hive grows to ${nodeCount} nodes and ${shardCount} shards ${missing}`, { timeout: 3 * waitMs }, async () => {
   const nats = await startNats()
   const [reference, inOrder] = [await startReference({ 'prometheus.yml': '' }), await startReference({ 'prometheus.yml': '' })]
   const receiver = await startReference({ 'prometheus.yml': 'storage: {tsdb: {out_of_order_time_window: 1h}}' })
@@ -94,15 +102,14 @@ it.skipIf(missing)(`a hive grows to 8 nodes and 32 shards ${missing}`, { timeout
     }
   })()
 
-  while (nodes.length < 8) await addNode()
+  while (nodes.length < nodeCount) await addNode()
   expect(await tool(running()[0], 'reshard', '24')).toMatchObject({ code: 1, log: expect.stringContaining('a power of two') })
-  expect(await tool(running()[0], 'reshard', '32', '--no-wait')).toMatchObject({ code: 0, log: expect.stringMatching(/of 32 exist/) })
+  expect(await tool(running()[0], 'reshard', String(shardCount), '--no-wait')).toMatchObject({
+    code: 0,
+    log: expect.stringContaining(`of ${shardCount} exist`),
+  })
   const splitMs = Date.now()
-  // One of the two replicas of a shard, as soon as it has begun to split; later both
-  for (const [shard, child, count] of [
-    [2, 6, 1],
-    [3, 19, 2],
-  ]) {
+  for (const { shard, child, count } of kills) {
     await splitTo(child)
     const replicas = (await status()).shards[shard].ready.map((name) => nodes[Number(name.slice(1))])
     await until(
@@ -113,7 +120,7 @@ it.skipIf(missing)(`a hive grows to 8 nodes and 32 shards ${missing}`, { timeout
     )
     await kill(replicas.slice(0, count))
   }
-  await splitTo(32)
+  await splitTo(shardCount)
   await settled()
   const seconds = (Date.now() - splitMs) / 1000
   reads.isOver = true
@@ -121,7 +128,7 @@ it.skipIf(missing)(`a hive grows to 8 nodes and 32 shards ${missing}`, { timeout
   const [acknowledged, slowestMs] = [writers[0].acknowledged, Math.round(writers[0].slowestMs)]
   console.log({ seconds, reads, acknowledged, slowestMs, statuses: writers[0].statuses })
   expect(reads.wrong).toBe(0)
-  expect((await status()).nodes.map(({ shards }) => shards)).toEqual(Array.from({ length: 8 }, () => 8))
+  expect((await status()).nodes.map(({ shards }) => shards)).toEqual(Array.from({ length: nodeCount }, () => (2 * shardCount) / nodeCount))
 
   const endMs = Date.now()
   const written = await answer(reference.server, 'written[1h]', endMs)

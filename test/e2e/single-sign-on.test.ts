@@ -1,4 +1,4 @@
-// LONG=1: a real browser signs in at a real OpenID provider, for a lone node and for a hive.
+// A real browser signs in at a real OpenID provider, for a lone node and with LONG=1 for a hive.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { bearer, shapes, startGuarded } from '../support/access/guarded.ts'
 import { startBrowser } from '../support/browser.ts'
@@ -13,11 +13,11 @@ const users = {
   mallory: { email: 'dora@example.org', email_verified: false },
 }
 
-describe.skipIf(!process.env.LONG || missingPrograms('chromium') !== '').each(shapes)('%s', { timeout: 240_000 }, (_, count) => {
+describe.skipIf(missingPrograms('chromium') !== '').each(shapes)('%s', { timeout: 240_000 }, (_, count) => {
   let guarded, provider, providerPort, browser, first, last
   const newPage = async () => {
     const page = await (await browser.newContext()).newPage()
-    page.setDefaultTimeout(30_000)
+    page.setDefaultTimeout(60_000)
     return page
   }
   const signIn = async (page, user) => {

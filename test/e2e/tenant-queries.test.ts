@@ -1,4 +1,4 @@
-// LONG=1: for random queries, a tenant gets the same results as from a server that has only its series, in the head and in a bucket.
+// For random queries, a tenant gets the same results as from a server that has only its series, in the head and in a bucket.
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
@@ -36,7 +36,7 @@ function rowsOf(rng, tenant, startMs) {
   }))
 }
 
-describe.skipIf(!process.env.LONG).each(shapes)('%s', (_, count) => {
+describe.each(shapes)('%s', (_, count) => {
   it('answers like a server with only the series of the tenant', { timeout: 600_000 }, async () => {
     const rng = seededRng(count)
     const recentMs = Date.now() - hour

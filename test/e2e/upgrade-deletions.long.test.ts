@@ -19,7 +19,7 @@ const repeated = 'The deletions in the bucket are applied'
 describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () => {
   it.each(releases.map((commit, i) => [commit, i]))('of a server of %s', async (commit, i) => {
     const [node, bucket] = [await nodeOf(launchers[i]), bucketOf(path, commit)]
-    const [hasBuckets, deletesInBuckets] = ['80019cb', '1d5db78'].map((first) => i >= releases.indexOf(first))
+    const [hasBuckets, deletesInBuckets] = ['80019cb', '69c792d5'].map((first) => i >= releases.indexOf(first))
     backfill(node)
     await node.start()
     await node.write(Date.now())
@@ -42,7 +42,7 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
   })
 
   it.each([true, false])('around a change of labels by release 0.4 (confirmed there: %s)', async (isConfirmed) => {
-    const launcher = launchers[releases.indexOf('9716155')]
+    const launcher = launchers[releases.indexOf('397c80a7')]
     const [node, bucket] = [await nodeOf(launcher), bucketOf(path, `renamed-${isConfirmed}`)]
     const rename = ['bucket', 'rename', bucket.flag, '--from=cluster=eu', '--to=cluster=west']
     backfill(node)

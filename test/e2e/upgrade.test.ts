@@ -1,10 +1,11 @@
 // Data directories of every release open with equal query results, also after an older release has refused to start on them.
-// Runs the real programs of the releases: LONG=1, in a checkout that has their commits.
+// Runs the real programs of the releases, so the checkout must have their commits. Without LONG=1, only the last release is tested.
 import { createHash } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, describe, expect, it, vi } from 'vitest'
+import { isLong } from '../support/long-tests.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, temporaryDirectory, until } from '../support/processes.ts'
 import { launcherOf, releases } from '../support/releases.ts'
@@ -13,11 +14,12 @@ import { program, ServerHome } from '../support/server.ts'
 
 const { path, remove } = temporaryDirectory()
 afterAll(remove)
-const launchers = process.env['LONG'] === '1' ? Object.fromEntries(releases.map((commit) => [commit, launcherOf(commit, path)])) : {}
-const isSkipped = !releases.every((commit) => launchers[commit])
+const tested = isLong ? releases : releases.slice(-1)
+const launchers = Object.fromEntries(tested.map((commit) => [commit, launcherOf(commit, path)]))
+const isSkipped = !tested.every((commit) => launchers[commit])
 
-const seriesCount = 3_000
-const histogramCount = 100
+const seriesCount = isLong ? 3_000 : 500
+const histogramCount = isLong ? 100 : 20
 const stepMs = 60_000
 /** Six and a half hours: two windows become blocks, and the head has full chunks as well as open ones. */
 const steps = 390
@@ -89,7 +91,7 @@ async function write(server, from, to) {
 
 async function fill(server) {
   await write(server, 0, steps)
-  await until('two windows of eight shards are cut', async () => (await server.metric('prometheus_tsdb_blocks_loaded')) >= 16, 60_000)
+  await until('two windows of eight shards are cut', async () => (await server.metric('prometheus_tsdb_blocks_loaded')) >= 16, 180_000)
 }
 
 /** Digests of all samples and of the label index, and the number of samples, which a failed comparison shows. */
@@ -165,7 +167,7 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
     return { directory: copyOf(directory), results }
   }
 
-  it.each(releases.flatMap((commit) => ['SIGTERM', 'SIGKILL'].map((signal) => [commit, signal])))(
+  it.each(tested.flatMap((commit) => ['SIGTERM', 'SIGKILL'].map((signal) => [commit, signal])))(
     'upgrade from %s after %s, and a restart',
     async (commit, signal) => {
       const { directory, results } = await directoryOf(commit, signal)
@@ -173,6 +175,9 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
       expect(await run(program, directory, resultsOf)).toEqual(results)
     },
   )
+
+  // The other cases are about the builds of 0.1.0
+  if (!isLong) return
 
   it.each(['cd85ae3', '494b5ae'])('upgrade from %s, more samples, and a refused downgrade', async (commit) => {
     const { directory } = await directoryOf(commit)

@@ -41,6 +41,8 @@ describe.skipIf(missing !== '')(`the main job with real peers${missing === '' ? 
   let workerAddress = ''
   let exporterAddress = ''
   let server: Server
+  /** The end of some seconds in which all scrapes have succeeded. */
+  let steadySeconds = Infinity
 
   beforeAll(async () => {
     webhook = await Exporter.start((request, response) => {
@@ -105,16 +107,21 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
   const promtool = (...args: string[]): string => execFileSync('promtool', args, { encoding: 'utf8' }).trimEnd()
   const lines = (text: string): string[] => text.split('\n')
 
-  it('scrapes what the targets expose, every second', { timeout: 40_000 }, async () => {
+  it('scrapes what the targets expose, every second', async () => {
     await order('/work?jobs=30&outcome=ok')
     await order('/work?jobs=12&outcome=failed')
     await until('both targets are up', async () => (await server.value('sum(up)')) === 2)
     await until('the jobs are seen', async () => (await server.value('sum(jobs_total)')) === 42)
-    await sleep(3000)
-    for (const { metric, values } of await server.samples('up[10s]')) {
-      expect(values.every(([, value]) => value === 1)).toBe(true)
+    const seenMs = Date.now()
+    // On a busy machine, a scrape may time out or miss its slot, so this waits for an undisturbed window
+    const isUndisturbed = ({ values }) => values.length >= 4 && values.every(([, value]) => value === 1)
+    const ups = await until('four scrapes in a row succeed', async () => {
+      const found = await server.samples(`up[${Math.min(5000, Date.now() - seenMs)}ms]`)
+      return found.length === 2 && found.every(isUndisturbed) && found
+    })
+    for (const { metric, values } of ups) {
       const times = values.map(([timeMs]) => timeMs)
-      expect(times.length).toBeGreaterThanOrEqual(3)
+      steadySeconds = Math.min(steadySeconds, Math.floor(times.at(-1) / 1000))
       // slots lie a whole number of intervals apart
       expect([metric['job'], times.filter((timeMs) => (timeMs - times[0]!) % 1000 !== 0)]).toEqual([metric['job'], []])
     }
@@ -127,23 +134,22 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
 
   it('promtool query instant gives what the program counted', () => {
     const instance = `instance="${workerAddress}", job="worker"`
+    const instant = (query: string): string => promtool('query', 'instant', `--time=${steadySeconds}`, server.url, query)
     const strip = (text: string): string[] => lines(text).map((line) => line.replace(/ @\[[\d.]+\]$/, ''))
-    expect(strip(promtool('query', 'instant', server.url, 'jobs_total')).sort()).toEqual([
+    expect(strip(instant('jobs_total')).sort()).toEqual([
       `jobs_total{${instance}, outcome="failed", service="worker"} => 12`,
       `jobs_total{${instance}, outcome="ok", service="worker"} => 30`,
     ])
-    expect(strip(promtool('query', 'instant', server.url, 'sum by (outcome) (jobs_total) / ignoring(outcome) group_left sum(jobs_total) > 0.5'))) // prettier-ignore
+    expect(strip(instant('sum by (outcome) (jobs_total) / ignoring(outcome) group_left sum(jobs_total) > 0.5'))) // prettier-ignore
       .toEqual([`{outcome="ok"} => ${30 / 42}`])
-    expect(strip(promtool('query', 'instant', server.url, 'histogram_quantile(0.5, job_duration_seconds_bucket)'))).toEqual([
-      `{${instance}, service="worker"} => 0.175`,
-    ])
-    expect(strip(promtool('query', 'instant', server.url, 'count(job_size_bytes{quantile=~"0.5|0.9"})'))).toEqual(['{} => 2'])
-    expect(strip(promtool('query', 'instant', server.url, '1 + 1'))).toEqual(['scalar: 2'])
-    expect(JSON.parse(promtool('query', '-o', 'json', 'instant', server.url, 'count(up)'))).toMatchObject([{ metric: {}, value: [expect.any(Number), '2'] }]) // prettier-ignore
+    expect(strip(instant('histogram_quantile(0.5, job_duration_seconds_bucket)'))).toEqual([`{${instance}, service="worker"} => 0.175`])
+    expect(strip(instant('count(job_size_bytes{quantile=~"0.5|0.9"})'))).toEqual(['{} => 2'])
+    expect(strip(instant('1 + 1'))).toEqual(['scalar: 2'])
+    expect(JSON.parse(promtool('query', '-o', 'json', 'instant', `--time=${steadySeconds}`, server.url, 'count(up)'))).toMatchObject([{ metric: {}, value: [expect.any(Number), '2'] }]) // prettier-ignore
   })
 
   it('promtool query range, series and labels', () => {
-    const now = Math.floor(Date.now() / 1000)
+    const now = steadySeconds
     const range = lines(promtool('query', 'range', `--start=${now - 2}`, `--end=${now - 1}`, '--step=1s', server.url, 'sum(jobs_total)'))
     expect(range).toEqual(['{} =>', ...[2, 1].map((ago) => `42 @[${now - ago}]`)])
     expect(lines(promtool('query', 'series', '--match=up', server.url)).sort()).toEqual(
@@ -154,8 +160,8 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
     expect(() => execFileSync('promtool', ['query', 'instant', server.url, 'up{'], { stdio: 'pipe' })).toThrow(/parse error/)
   })
 
-  it('promhive tool query prints what promtool prints', { timeout: 60_000 }, () => {
-    const now = Math.floor(Date.now() / 1000) - 1
+  it('promhive tool query prints what promtool prints', () => {
+    const now = steadySeconds
     const commands: string[][] = [
       ['query', 'instant', `--time=${now}`, server.url, 'label_replace(jobs_total, "odd", "<&> \\"ü", "", "")'],
       ['query', 'instant', `--time=${now}.5`, server.url, 'sum by (job) (up) / 3'],
@@ -191,10 +197,13 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
 
   async function alertOnce(): Promise<void> {
     notices.length = 0
+    const sinceMs = Date.now() - 1000
     await order('/queue?length=12')
-    await until('the alert is pending', async () => (await server.value('ALERTS{alertname="QueueLong",alertstate="pending"}')) === 1)
-    await until('the alert fires', async () => (await server.value('ALERTS{alertname="QueueLong",alertstate="firing"}')) === 1, 10_000)
-    const fired = await until('the webhook is told that it fires', () => notices.find(({ status }) => status === 'firing'), 15_000)
+    await until('the alert is pending', () =>
+      server.value(`count_over_time(ALERTS{alertname="QueueLong",alertstate="pending"}[${Date.now() - sinceMs}ms])`),
+    )
+    await until('the alert fires', async () => (await server.value('ALERTS{alertname="QueueLong",alertstate="firing"}')) === 1)
+    const fired = await until('the webhook is told that it fires', () => notices.find(({ status }) => status === 'firing'))
     expect(fired).toMatchObject({
       receiver: 'hook',
       alerts: [
@@ -207,12 +216,12 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
     })
     expect(fired.alerts[0]!.generatorURL).toContain('/graph?g0.expr=queue_length+%3E+10&g0.tab=1')
     await order('/queue?length=0')
-    const over = await until('the webhook is told that it is over', () => notices.find(({ status }) => status === 'resolved'), 15_000)
+    const over = await until('the webhook is told that it is over', () => notices.find(({ status }) => status === 'resolved'))
     expect(over.alerts).toMatchObject([{ status: 'resolved', labels: { alertname: 'QueueLong' } }])
     await until('no alert is left', async () => (await server.query('ALERTS')).length === 0)
   }
 
-  it('an alert reaches the Alertmanager and its webhook, and so does its end', { timeout: 60_000 }, () => alertOnce())
+  it('an alert reaches the Alertmanager and its webhook, and so does its end', () => alertOnce())
 
   it.runIf(long)(
     'ten minutes of it (skipped unless LONG=1): no slot is missed, alerts come and go, memory stays in bounds',

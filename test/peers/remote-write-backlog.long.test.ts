@@ -86,7 +86,7 @@ async function check(nodes: number, release: string | null, skip: () => never): 
 
 describe.skipIf(missingPrograms('prometheus') || natsMissing)('a backlog with rejected samples', { timeout: 400_000 }, () => {
   it('of one server that is killed', ({ skip }) => check(1, null, skip))
-  it('of one server that is upgraded', ({ skip }) => check(1, '1d5db78', skip))
+  it('of one server that is upgraded', ({ skip }) => check(1, '69c792d5', skip))
   it('of a hive whose nodes are killed', ({ skip }) => check(3, null, skip))
-  it('of a hive whose nodes are upgraded', ({ skip }) => check(3, '1d5db78', skip))
+  it('of a hive whose nodes are upgraded', ({ skip }) => check(3, '69c792d5', skip))
 })

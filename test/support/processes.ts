@@ -58,7 +58,7 @@ export class Process {
 }
 
 /** Calls until it gives something other than null, undefined or false; a throw counts as not yet. */
-export async function until<T>(what: string, check: () => Promise<T> | T, timeoutMs = 10_000, everyMs = 50): Promise<NonNullable<T>> {
+export async function until<T>(what: string, check: () => Promise<T> | T, timeoutMs = 30_000, everyMs = 50): Promise<NonNullable<T>> {
   const deadline = performance.now() + timeoutMs
   let last: unknown = null
   for (;;) {

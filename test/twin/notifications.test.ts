@@ -25,7 +25,7 @@ const current = env['TWIN_LAUNCHER'] ?? program
 const directory = temporaryDirectory()
 afterAll(directory.remove)
 /** Release 0.3.0, the last one that stored no alerts. */
-const released = isDrawn ? launcherOf('1d5db78', directory.path) : ''
+const released = isDrawn ? launcherOf('69c792d5', directory.path) : ''
 /** The default. On a busy machine, the notification log can take longer than a few seconds to reach a peer. */
 const peerTimeoutSeconds = 15
 const commonFlags = [`--rules.alert.resend-delay=${resendSeconds}s`]

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { Client, credentials, Metadata, status, type CallOptions, type ClientOptions } from '@grpc/grpc-js'
 import protobuf from 'protobufjs'
 import descriptor from 'protobufjs/ext/descriptor.js'
-import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, expect, it } from 'vitest'
 import { caCertificate, serverCertificate, serverKey } from '../../support/certificates.ts'
 import { startAlertmanager, type AlertmanagerRig } from '../../support/alertmanager/alertmanager.ts'
 
@@ -132,7 +132,7 @@ it('a client that goes leaves nothing behind, whenever that is', async () => {
     for (let i = 0; i < turns; i++) await new Promise((resolve) => setImmediate(resolve))
     call.cancel()
   }
-  await vi.waitFor(async () => expect(await running()).toBe('0'))
+  await expect.poll(() => running()).toBe('0')
 })
 
 it('streams end with the server', async () => {

@@ -82,7 +82,7 @@ it('both versions are served on one port, however the first bytes come', async (
   expect(made.remoteSettings).toMatchObject({ maxConcurrentStreams: 250, maxHeaderListSize: 1 << 20 })
   expect(await ask({ a: 'x'.repeat(50_000), b: 'x'.repeat(50_000) }).ended).toBe('2.0')
   const slow = silentClient(server.url, 'PRI * HT', 'TP/2.0\r\n\r', '\nSM\r\n\r', '\n', settings.slice(0, 4), settings.slice(4), get)
-  await vi.waitFor(() => expect(slow.got()).toContain('2.0'))
+  await expect.poll(() => slow.got()).toContain('2.0')
   slow.socket.destroy()
   made.close()
 })
@@ -97,7 +97,7 @@ it('HTTP/2 without TLS is refused where it is not wanted, and so is half of it',
   }
   // a connection keeps the version that it began with
   const late = silentClient(server.url, 'GET / HTTP/1.1\r\nHost: a\r\n\r\n')
-  await vi.waitFor(() => expect(late.got()).toContain('1.1 200'))
+  await expect.poll(() => late.got()).toContain('1.1 200')
   late.socket.write(preface)
   await late.closed
   expect(late.got()).toMatch(/^HTTP\/1\.1 200 [^]*HTTP\/1\.1 400 Bad Request/)
@@ -108,13 +108,13 @@ it('an idle connection is told to go; one that does not is cut', async () => {
   const { made, ask } = server.session()
   await ask().ended
   const deaf = silentClient(server.url, preface, settings, get)
-  await vi.waitFor(() => expect(deaf.got()).toContain('2.0'))
+  await expect.poll(() => deaf.got()).toContain('2.0')
   const closed = once(made, 'close')
   await server.clock.advance(readTimeoutMs - 20_000)
   expect(await ask().ended).toBe('2.0')
   await server.clock.advance(22_000)
   // only who has been silent for the whole time
-  await vi.waitFor(() => expect(deaf.got()).toContain('\x08\x07\0'))
+  await expect.poll(() => deaf.got()).toContain('\x08\x07\0')
   expect(made.closed).toBe(false)
   await server.clock.advance(readTimeoutMs + 20_000)
   await Promise.all([closed, deaf.closed])
@@ -149,7 +149,7 @@ it('when the server stops, requests under way are answered and others are not ta
   const { ended } = ask()
   await untilDelivered()
   const closed = server.api.close()
-  await vi.waitFor(() => expect(made.closed || made.destroyed).toBe(true))
+  await expect.poll(() => made.closed || made.destroyed).toBe(true)
   expect(await ask().ended).toContain('GOAWAY')
   answer.resolve(plain(200, 'done'))
   expect(await ended).toBe('done')

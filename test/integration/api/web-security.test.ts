@@ -2,7 +2,7 @@
 import { hash } from 'bcryptjs'
 import { connect as connectHttp2 } from 'node:http2'
 import { request, type RequestOptions } from 'node:https'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { WebFiles, WebOptions, WebTlsOptions } from '../../../src/api/edge/web-options.ts'
 import { clientProblem, secureContext, subjectNames, WebConfigFile, WebGuard } from '../../../src/api/edge/web-security.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
@@ -162,16 +162,13 @@ describe('users', () => {
   })
 
   it('pay for the comparison once', async () => {
-    await withWeb({ ...plainOptions, users: { alice: await hash('secret', 10) } }, async ({ url }) => {
-      const timed = async (password: string): Promise<number> => {
-        const start = performance.now()
-        await (await fetch(`${url}/-/healthy`, basic('alice', password))).text()
-        return performance.now() - start
-      }
-      const first = await timed('secret')
-      const again = Math.min(await timed('secret'), await timed('secret'), await timed('secret'))
-      expect(again).toBeLessThan(first / 2)
+    const checkPassword = vi.spyOn(WebGuard.prototype, 'checkPassword')
+    onTestFinished(() => checkPassword.mockRestore())
+    await withWeb({ ...plainOptions, users: { alice: secretHash } }, async ({ url }) => {
+      for (let i = 0; i < 3; i++) await (await fetch(`${url}/-/healthy`, basic('alice', 'secret'))).text()
     })
+    // Only a comparison is asynchronous
+    expect(checkPassword.mock.results.map(({ value }) => value)).toEqual([expect.any(Promise), true, true])
   })
 
   it('change with the file, and a broken file closes the door', async () => {

@@ -1,6 +1,6 @@
 // Cases in which Fastify's defaults differ from what the servers need.
 import { connect } from 'node:net'
-import { expect, it, vi } from 'vitest'
+import { expect, it } from 'vitest'
 import { plain, plainError } from '../../../src/api/edge/envelope.ts'
 import { readBody } from '../../../src/api/edge/read-body.ts'
 import { startEdge } from '../../../src/api/edge/server.ts'
@@ -73,7 +73,7 @@ it.each([10, 256 << 10])('sends %i bytes of shared memory, counts them, and rele
   await using server = await start([{ handler: () => ({ status: 200, contentType: 'text/plain', body: [page.subarray(0, bytes)] }) }])
   const response = await fetch(server.url)
   expect([response.headers.get('content-length'), await response.text()]).toEqual([String(bytes), 'a'.repeat(bytes)])
-  await vi.waitFor(() => expect(server.observed).toEqual([[200, bytes]]))
+  await expect.poll(() => server.observed).toEqual([[200, bytes]])
   expect(pages.take()).toBe(page)
 })
 

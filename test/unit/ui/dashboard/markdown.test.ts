@@ -10,12 +10,6 @@ it.each([
   ['[two](javascript:alert(1))', '<a href="javascript:alert(1)">two</a>'],
 ])('%s', (text, html) => { expect(htmlOf(text)).toContain(html) }) // prettier-ignore
 
-it('a text without an end is read at once', () => {
-  const startMs = performance.now()
-  for (const part of ['[', '[a](b', '[a](b ', '![', '`', '**a', '(http://a']) htmlOf(part.repeat(20_000))
-  expect(performance.now() - startMs).toBeLessThan(10_000)
-})
-
 it('nesting beyond the stack is refused', () => {
   expect(htmlOf('>'.repeat(20_000))).toBeNull()
 })

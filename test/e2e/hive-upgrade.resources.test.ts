@@ -1,6 +1,8 @@
 // A hive of a released version becomes one of this version, node by node, while clients write, hosts are scraped and a pager is called.
-// Nodes take their data directories along, and both versions work together meanwhile. LONG=1, in a checkout that has the release's commit.
+// Nodes take their data directories along, and both versions work together meanwhile. The checkout must have the release's commit.
+// The scenario bounds the gaps in scrapes and evaluations, so it needs a machine that runs nothing else.
 import { afterAll, expect, it } from 'vitest'
+import { isLong } from '../support/long-tests.ts'
 import { ownLauncher } from '../../src/cli/chaos/installation.ts'
 import { runScenario } from '../../src/cli/chaos/scenario.ts'
 import { natsMissing } from '../support/nats/server.ts'
@@ -11,7 +13,7 @@ const released = releases.at(-1)
 const { path, remove } = temporaryDirectory()
 afterAll(remove)
 
-const launcher = process.env['LONG'] === '1' && natsMissing === '' ? launcherOf(released, path) : ''
+const launcher = natsMissing === '' ? launcherOf(released, path) : ''
 
 it.skipIf(launcher === '')('a hive is upgraded from the last release', { timeout: 600_000 }, async () => {
   const { broken, figures } = await runScenario(
@@ -19,7 +21,7 @@ it.skipIf(launcher === '')('a hive is upgraded from the last release', { timeout
       name: 'upgrade',
       about: 'each node is stopped, and started as this version',
       needs: { natsServers: 1, nodes: 3, alertmanagers: 1, launcher },
-      seconds: 10,
+      seconds: isLong ? 10 : 5,
       async run({ installation, wait }) {
         installation.launcher = ownLauncher
         for (const node of installation.nodes) {
