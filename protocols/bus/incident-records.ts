@@ -59,6 +59,9 @@ export type RecordedEvent = Readonly<{ atMs: number }> &
     | Readonly<{ kind: 'muted'; intervals: readonly string[] }>
   )
 
+/** `labels` are those of the series that has the version. The scope of a request is applied to them. */
+export type RecordedDeployment = Readonly<{ atMs: number; text: string; labels: Labels }>
+
 /** Its labels and its start identify an incident. src/incidents/incident.ts merges the other fields. */
 export type IncidentRecord = Readonly<{
   labels: Labels
@@ -73,6 +76,8 @@ export type IncidentRecord = Readonly<{
   /** Sorted and unique. */
   events: readonly RecordedEvent[]
   isShortened: boolean
+  /** Missing if there are none. They are no events, because release 0.5 fails on an unknown event, but ignores a further column. */
+  deployments?: readonly RecordedDeployment[]
 }>
 
 /** When the record began, and for each group of incidents the latest end that was evicted (src/incidents/eviction.ts). */
@@ -102,7 +107,8 @@ type EventRow = readonly [number, RecordedEvent['kind'], ...unknown[]]
 type RuleRow = readonly [expr: string, forMs: number, group: string, file: string, value: string]
 type DetailsRow = readonly [rank: number, annotations: Labels, generatorUrl: string, rule: RuleRow | null]
 type StatusRow = readonly [version: number, ruleKey: string, reason: IncidentEnd['reason'] | null, endMs: number]
-type IncidentRow = readonly [Labels, number, IncidentRecord['source'], string, number | null, StatusRow, DetailsRow, Labels, readonly EventRow[], boolean] // prettier-ignore
+type DeploymentRow = readonly [atMs: number, text: string, labels: Labels]
+type IncidentRow = readonly [Labels, number, IncidentRecord['source'], string, number | null, StatusRow, DetailsRow, Labels, readonly EventRow[], boolean, ...DeploymentRow[]] // prettier-ignore
 
 export function eventRow(event: RecordedEvent): EventRow {
   return [event.atMs, event.kind, ...eventFields[event.kind].map((field) => (event as Record<string, unknown>)[field])]
@@ -123,9 +129,11 @@ function rowOf({
   addedLabels,
   events,
   isShortened,
+  deployments = [],
 }: IncidentRecord): IncidentRow {
   const statusRow: StatusRow = [status.version, status.ruleKey, status.end?.reason ?? null, status.end?.atMs ?? 0]
-  return [labels, startMs, source, tenant, firedMs, statusRow, detailsRow(details), addedLabels, events.map(eventRow), isShortened]
+  const deploymentRows = deployments.map((one): DeploymentRow => [one.atMs, one.text, one.labels])
+  return [labels, startMs, source, tenant, firedMs, statusRow, detailsRow(details), addedLabels, events.map(eventRow), isShortened, ...deploymentRows] // prettier-ignore
 }
 
 function eventOf([atMs, kind, ...values]: EventRow): RecordedEvent {
@@ -133,6 +141,8 @@ function eventOf([atMs, kind, ...values]: EventRow): RecordedEvent {
   eventFields[kind].forEach((field, i) => (event[field] = values[i]))
   return event as RecordedEvent
 }
+
+const deploymentOf = ([atMs, text, labels]: DeploymentRow): RecordedDeployment => ({ atMs, text, labels })
 
 function recordOf([
   labels,
@@ -145,13 +155,15 @@ function recordOf([
   addedLabels,
   events,
   isShortened,
+  ...deploymentRows
 ]: IncidentRow): IncidentRecord {
   const [version, ruleKey, reason, atMs] = statusRow
   const [rank, annotations, generatorUrl, ruleRow] = row
   const rule = ruleRow && { expr: ruleRow[0], forMs: ruleRow[1], group: ruleRow[2], file: ruleRow[3], value: ruleRow[4] }
   const status = { version, ruleKey, end: reason && { reason, atMs } }
   const details = { rank, annotations, generatorUrl, rule }
-  return { labels, startMs, source, tenant, firedMs, status, details, addedLabels, events: events.map(eventOf), isShortened }
+  const record = { labels, startMs, source, tenant, firedMs, status, details, addedLabels, events: events.map(eventOf), isShortened }
+  return deploymentRows.length === 0 ? record : { ...record, deployments: deploymentRows.map(deploymentOf) }
 }
 
 const magic = Buffer.from([0xff, 0x50, 0x49, 0x31])

@@ -10,7 +10,7 @@ export type Format = Readonly<{
 
 export type TimelineRow = Readonly<{ atMs: number; text: string }>
 
-/** Events that are not in the record: those that belong into the timeline, others, and what is missing from both. */
+/** Events around an incident: those that belong into the timeline, others, and what is missing from both. */
 export type Surroundings = Readonly<{ related: readonly TimelineRow[]; elsewhere: readonly TimelineRow[]; notes: readonly string[] }>
 
 export const shortenedTimelineNote = 'Events in the middle of this timeline were dropped.'

@@ -2,10 +2,11 @@
 //
 //   GET /api/promhive/incidents                 IncidentList      parameters: the filter, `limit` (100, at most 1,000) and `after`
 //   GET /api/promhive/incidents/summary         IncidentSummary   parameters: the filter, and `timezone` (such as Europe/Berlin; UTC)
+//   GET /api/promhive/incidents/notifications   NotificationCount parameters: the filter
 //   GET /api/promhive/incidents/‹id›            Incident          status 404 if it is unknown, has expired, or is another tenant's
 //   GET /api/promhive/incidents/‹id›/markdown   a string          parameter: `timezone`
 //
-// All four have the envelope of /api/v1: the types below are its `data`, and its `warnings` say what is incomplete. The filter:
+// All have the envelope of /api/v1: the types below are its `data`, and its `warnings` say what is incomplete. The filter:
 //
 //   start, end   incidents that were active at some time in this range, as RFC 3339 or Unix seconds. Default: all
 //   match[]      selectors such as {alertname="Down"}, of which one must match `labels`, with or without `addedLabels`
@@ -78,7 +79,15 @@ export type Incident = ListedIncident &
     timeline: readonly IncidentEvent[]
     /** Whether events in the middle of a long timeline were dropped. */
     isTimelineShortened: boolean
+    /** The deployments nearest to its start, oldest first. Missing in release 0.5. */
+    deployments?: readonly IncidentDeployment[]
   }>
+
+/** `isRelated`: it was on the machine of the alert, or in its pod, namespace or job. */
+export type IncidentDeployment = Readonly<{ atMs: number; text: string; isRelated: boolean }>
+
+/** Delivered notifications, also of resolutions. One about several alerts counts once. Unless it is complete, there were more. */
+export type NotificationCount = Readonly<{ count: number; lastMs: number | null; isComplete: boolean }>
 
 export type IncidentEvent = Readonly<{ atMs: number }> &
   (

@@ -22,7 +22,7 @@ import { Coverage } from './coverage.ts'
 import { replayNotifications, type Routing } from './notification-replay.ts'
 import { otherAlerts } from './other-alerts.ts'
 import { RuleReplay, type Posting, type ScheduledRule } from './rule-replay.ts'
-import { evaluationFailure, type Source } from './source.ts'
+import { evaluationFailure, type Diagnose, type Source } from './source.ts'
 
 /** The server on which the rules would have run. */
 export type BacktestedServer = Readonly<{
@@ -34,6 +34,7 @@ export type BacktestedServer = Readonly<{
   groups: readonly Readonly<{ name: string; file: string }>[]
   isHive: boolean
   source: Source
+  diagnose?: Diagnose
 }>
 
 export type BacktestOptions = Readonly<{

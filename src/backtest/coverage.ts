@@ -1,5 +1,6 @@
 // Checks that there are samples for the time of a backtest. Otherwise a misspelt name, a short retention or a new recording rule would
 // make an alerting rule look merely quiet.
+import type { QueryDiagnosis } from '../../protocols/http/diagnosis.ts'
 import { printDuration } from '../model/duration.ts'
 import { labelPairs, labelsFrom, metricNameLabel, printLabels } from '../model/labels.ts'
 import type { Expr, PromqlFeatures } from '../promql/ast.ts'
@@ -8,10 +9,10 @@ import { readExpression, selectorsOf } from '../rules/expression.ts'
 import type { RuleGroup } from '../rules/options.ts'
 import { usuallyEmpty } from '../rules/selectors/needs.ts'
 import type { Allowance } from './allowance.ts'
-import { instantAt, type Grid, type Source } from './source.ts'
+import { instantAt, type Diagnose, type Grid, type Source } from './source.ts'
 
 type Subject = Readonly<{ groups: readonly RuleGroup[]; startMs: number; endMs: number }>
-type Server = Readonly<{ source: Source; features: PromqlFeatures }>
+type Server = Readonly<{ source: Source; diagnose?: Diagnose; features: PromqlFeatures }>
 /** The first step at which a selector of a rule has samples. */
 type Beginning = Readonly<{ rule: string; selector: string; firstMs: number }>
 
@@ -39,7 +40,8 @@ export class Coverage {
   }
 
   /**
-   * Returns warnings about the selectors of a rule that have no samples, and notes when the others begin.
+   * Returns warnings about the selectors of a rule that have no samples, or else about a part that cannot have a result. Notes when the
+   * other selectors begin.
    * @param mayBeEmpty whether an empty selector is intended, as in an `absent` that has fired.
    */
   async check(rule: string, expr: Expr, mayBeEmpty: boolean): Promise<string[]> {
@@ -51,9 +53,21 @@ export class Coverage {
       else if (await this.#wouldBeRecorded(name, new Set())) {
         this.unrecorded.add(selector)
         warnings.push(`${rule}: ${selector} has no samples in this time. A backtest does not evaluate recording rules`)
-      } else if (!mayBeEmpty) warnings.push(`${rule}: ${selector} has no samples in this time`)
+      } else if (!mayBeEmpty) {
+        const diagnosis = await this.#diagnose(selector)
+        warnings.push(`${rule}: ${selector} has no samples in this time${diagnosis === null ? '' : `. ${diagnosis.message}`}`)
+      }
     }
-    return warnings
+    if (mayBeEmpty || warnings.length > 0) return warnings
+    const diagnosis = await this.#diagnose(printExpr(expr))
+    return diagnosis?.cause === 'join' || diagnosis?.cause === 'range' ? [`${rule}: ${diagnosis.message}`] : []
+  }
+
+  /** The backtest is valid without a diagnosis. */
+  async #diagnose(expr: string): Promise<QueryDiagnosis | null> {
+    const found = await this.#server.diagnose?.(expr, this.#subject.endMs).catch(() => null)
+    // Like the other warnings, it has no final full stop
+    return found ? { ...found, message: found.message.replace(/\.$/, '') } : null
   }
 
   /** Warnings about the checked selectors whose samples begin late. A new server or a short retention gets one warning for all of them. */

@@ -1,4 +1,5 @@
 // How a backtest reads samples: through queries, so that it works alike inside a server and against any Prometheus API.
+import type { QueryDiagnosis } from '../../protocols/http/diagnosis.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { labelsFromObject, type Labels } from '../model/labels.ts'
 import { parseGoFloat } from '../model/number-text.ts'
@@ -14,6 +15,9 @@ export type Series = Readonly<{ labels: Labels; timesMs: ArrayLike<number>; valu
  * @param limit series beyond this number may be left out.
  */
 export type Source = (expr: string, grid: Grid, limit: number) => Promise<readonly Series[]>
+
+/** Says why an expression has no result. Rejects if the server cannot, like any other than Promhive. */
+export type Diagnose = (expr: string, timeMs: number) => Promise<QueryDiagnosis | null>
 
 /** Returns the message of an error that a rule would have got as well, and throws all others. */
 export function evaluationFailure(thrown: unknown): string {

@@ -6,13 +6,16 @@ import {
   type IncidentDetails,
   type IncidentRecord,
   type IncidentStatus,
+  type RecordedDeployment,
   type RecordedEvent,
 } from '../../protocols/bus/incident-records.ts'
+import { isRelated } from '../../protocols/http/target-events.ts'
 import { sha256Hex } from '../base/digests.ts'
-import { compareLabels, compareText, labelsEqual, labelsKey, type Labels } from '../model/labels.ts'
+import { compareLabels, compareText, labelsEqual, labelsKey, labelsToObject, type Labels } from '../model/labels.ts'
 
 /** A longer timeline keeps the first and the last half of this number. */
 export const eventsMax = 100
+const deploymentsMax = { related: 10, elsewhere: 3 }
 const annotationCharactersMax = 4_096
 const annotationsCharactersMax = 16_384
 
@@ -65,9 +68,22 @@ function mergeEvents(all: readonly RecordedEvent[]): RecordedEvent[] {
   return [...byText].sort(([aText, a], [bText, b]) => a.atMs - b.atMs || compareText(aText, bText)).map(([, event]) => event)
 }
 
+/** Keeps those that are nearest to the start. */
+function mergeDeployments(all: readonly RecordedDeployment[], { labels, startMs }: IncidentRecord): RecordedDeployment[] {
+  const alert = labelsToObject(labels)
+  const nearest = [...new Map(all.map((one) => [JSON.stringify([one.atMs, one.text, one.labels]), one]))]
+    .sort(([aText, a], [bText, b]) => Math.abs(a.atMs - startMs) - Math.abs(b.atMs - startMs) || compareText(aText, bText))
+    .map(([, one]) => one)
+  const room = { ...deploymentsMax }
+  const kept: RecordedDeployment[] = []
+  for (const one of nearest) if (room[isRelated(labelsToObject(one.labels), alert) ? 'related' : 'elsewhere']-- > 0) kept.push(one)
+  return kept.sort((a, b) => a.atMs - b.atMs)
+}
+
 /** Both must have the same labels and start. The events of either may be in any order. */
 export function mergeIncidents(a: IncidentRecord, b: IncidentRecord): IncidentRecord {
   const events = mergeEvents([...a.events, ...b.events])
+  const deployments = [...(a.deployments ?? []), ...(b.deployments ?? [])]
   const dropped = events.splice(eventsMax / 2, Math.max(0, events.length - eventsMax))
   return {
     labels: a.labels,
@@ -80,6 +96,7 @@ export function mergeIncidents(a: IncidentRecord, b: IncidentRecord): IncidentRe
     addedLabels: greater(a.addedLabels, b.addedLabels, compareLabels),
     events,
     isShortened: a.isShortened || b.isShortened || dropped.length > 0,
+    ...(deployments.length > 0 && { deployments: mergeDeployments(deployments, a) }),
   }
 }
 

@@ -22,5 +22,6 @@ export function incidentMarkdown(incident: Incident, zone: TimeZone, url: string
     duration: roundedDuration,
     labels: (labels) => printLabels(labelsFromObject(labels)),
   }
-  return markdownOf(incident, format, url)
+  const { related = [], elsewhere = [] } = Object.groupBy(incident.deployments ?? [], (one) => (one.isRelated ? 'related' : 'elsewhere'))
+  return markdownOf(incident, format, url, { related, elsewhere, notes: [] })
 }

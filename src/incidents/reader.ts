@@ -1,7 +1,7 @@
 // Finds incidents for the API: in the index of the store, and in samples for the time before the record. Only those of one page are read
 // from the file.
 import type { IncidentRecord } from '../../protocols/bus/incident-records.ts'
-import type { Incident, IncidentList, IncidentState, IncidentSummary } from '../../protocols/http/incidents.ts'
+import type { Incident, IncidentList, IncidentState, IncidentSummary, NotificationCount } from '../../protocols/http/incidents.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { takeSlices } from '../base/slices.ts'
 import type { Steps } from '../base/steps.ts'
@@ -58,6 +58,14 @@ function fittingCount(incidents: readonly (IndexEntry | Sampled)[]): number {
   return count
 }
 
+/** Counting notifications reads each incident from the file, so only the latest ones are counted. */
+const countedIncidentsMax = 2_000
+
+function labelTest(filter: IncidentFilter): (labels: Labels) => boolean {
+  const selectors = filter.selectors.map(compileMatchers)
+  return (labels) => selectors.length === 0 || selectors.some((all) => all.every((one) => one.matches(labelValue(labels, one.name))))
+}
+
 /** Serves one request. */
 export class IncidentReader {
   /** What is missing from the results so far. */
@@ -100,6 +108,30 @@ export class IncidentReader {
 
   async summary(filter: IncidentFilter, zone: TimeZone): Promise<IncidentSummary> {
     return this.#inSlices(summarize(await this.#find(filter), (traits) => this.#receiversOf(traits), zone, this.#nowMs))
+  }
+
+  notifications(filter: IncidentFilter): Promise<NotificationCount> {
+    this.#warnOfEvictions(filter)
+    return this.#inSlices(this.#countNotifications(filter))
+  }
+
+  *#countNotifications(filter: IncidentFilter): Steps<NotificationCount> {
+    const paged = (yield* this.#findRecorded(filter, labelTest(filter))).filter(({ traits }) => this.#receiversOf(traits).length > 0)
+    const sent = new Set<string>()
+    let lastMs: number | null = null
+    let isComplete = paged.length <= countedIncidentsMax
+    for (const entry of paged.sort(latestFirst).slice(0, countedIncidentsMax)) {
+      yield
+      const { events = [], isShortened = false } = this.#read(entry) ?? {}
+      isComplete &&= !isShortened
+      for (const event of events) {
+        if (event.kind !== 'notified' || event.outcome !== 'sent' || event.atMs < filter.startMs || event.atMs > filter.endMs) continue
+        if (filter.receiver !== '' && event.receiver !== filter.receiver) continue
+        sent.add(`${event.atMs} ${event.group} ${event.integration} ${event.receiver}`)
+        lastMs = Math.max(lastMs ?? 0, event.atMs)
+      }
+    }
+    return { count: sent.size, lastMs, isComplete }
   }
 
   /** Throws NOT_FOUND, in the same way for an incident that does not exist and for one outside of the scope. */
@@ -159,9 +191,7 @@ export class IncidentReader {
   }
 
   async #find(filter: IncidentFilter): Promise<(IndexEntry | Sampled)[]> {
-    const selectors = filter.selectors.map(compileMatchers)
-    const matches = (labels: Labels): boolean =>
-      selectors.length === 0 || selectors.some((all) => all.every((one) => one.matches(labelValue(labels, one.name))))
+    const matches = labelTest(filter)
     const sampled = filter.receiver === '' ? await this.#findSampled(filter, matches) : []
     const recorded = await this.#inSlices(this.#findRecorded(filter, matches))
     this.#warnOfEvictions(filter)

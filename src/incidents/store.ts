@@ -144,7 +144,8 @@ export class IncidentStore {
     const incident = { traits: traitsOf(record), firedMs: record.firedMs, endMs: record.status.end?.atMs ?? null }
     if (!before && (this.hasExpired(incident) || this.#isEvicted(incident))) return undefined
     const isBacklogFull = this.problem !== null && this.#unwrittenBytes > unwrittenBytesMax
-    const needsRoom = origin === 'own' && (!before || record.events.length > Math.max(eventsMin, before.events.length))
+    const gainsDeployments = (record.deployments?.length ?? 0) > (before?.deployments?.length ?? 0)
+    const needsRoom = origin === 'own' && (!before || gainsDeployments || record.events.length > Math.max(eventsMin, before.events.length))
     if (isBacklogFull || frame.length > frameBytesMax || (needsRoom && !this.#hasRoomFor(incident))) {
       this.noteDropped(1, record.tenant)
       return before ? known : undefined

@@ -1,6 +1,7 @@
 // Turns a record into what the API shows, without what the scope of the request may not see.
 import type { IncidentRecord, RecordedEvent } from '../../protocols/bus/incident-records.ts'
 import type { Incident, IncidentEvent, IncidentState, ListedIncident } from '../../protocols/http/incidents.ts'
+import { isRelated } from '../../protocols/http/target-events.ts'
 import { labelsToObject } from '../model/labels.ts'
 import type { Scope } from '../model/scope.ts'
 import { hashOfTexts, hasSameCause, isPage, printIncidentId, receiversOf } from './incident.ts'
@@ -54,6 +55,9 @@ export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs
     generatorUrl,
     timeline: timeline.sort((a, b) => a.atMs - b.atMs),
     isTimelineShortened: record.isShortened,
+    deployments: (record.deployments ?? [])
+      .filter(({ labels }) => scope?.includes(labels) !== false)
+      .map(({ atMs, text, labels }) => ({ atMs, text, isRelated: isRelated(labelsToObject(labels), listed.labels) })),
   }
 }
 

@@ -1,8 +1,9 @@
 // Reads series for the checks of rules' selectors (src/rules/selectors/).
+import type { Cancellation } from '../base/cancel.ts'
 import type { SeriesReads } from '../rules/selectors/stored-series.ts'
 import { Read, type Queryable } from './queryable.ts'
 
-export function selectorReads(queryable: Queryable, signal: AbortSignal): SeriesReads {
+export function selectorReads(queryable: Queryable, signal: Cancellation): SeriesReads {
   // A partial response would suggest that a series does not exist
   const complete = async <T>(work: (read: Read) => Promise<T>): Promise<T> => {
     const read = new Read(signal)

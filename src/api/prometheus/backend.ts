@@ -11,6 +11,7 @@ import type { AdminBackend } from './admin-routes.ts'
 import type { BacktestBackend } from './backtest-routes.ts'
 import type { ClusterBackend } from './cluster-routes.ts'
 import type { DashboardsBackend } from './dashboards/read-routes.ts'
+import type { DiagnosisBackend } from './diagnosis-route.ts'
 import type { IncidentsBackend } from './rules/incident-routes.ts'
 import type { EdgeOf, RequestOrigin } from './prometheus-edge.ts'
 import type { QueryBackend, QueryLanguage } from './query-routes.ts'
@@ -34,6 +35,7 @@ export interface ApiBackend {
   readonly ruler: RulerBackend
   readonly documents: DocumentsBackend
   readonly backtests: BacktestBackend
+  readonly diagnose: DiagnosisBackend
   readonly incidents: IncidentsBackend
   readonly status: StatusBackend
   readonly cardinality: CardinalityBackend

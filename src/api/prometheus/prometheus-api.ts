@@ -17,6 +17,7 @@ import { dashboardEditRoutes } from './dashboards/edit-routes.ts'
 import { dashboardRoutes } from './dashboards/read-routes.ts'
 import { federateRoute, federationCounters } from './federate.ts'
 import { featureRoute } from './feature-route.ts'
+import { diagnosisRoute } from './diagnosis-route.ts'
 import { incidentRoutes } from './rules/incident-routes.ts'
 import { manageRoutes } from './manage-routes.ts'
 import { notices, type Notifications } from './notifications.ts'
@@ -200,6 +201,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...scoped(applicationRoutes),
     ...scoped((own) => [queryPlanRoute(own)]),
     ...scoped(backtestRoutes),
+    diagnosisRoute(edge),
     ...incidentRoutes(edge.backend, 'server'),
     ...orderRoutes(edge),
     ...backupRoutes(edge),

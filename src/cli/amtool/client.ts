@@ -81,7 +81,7 @@ export type Server = Readonly<{
 export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile' | 'printError'>): Client {
   const { base, options } = serverOf(server, io)
   const client = http.client(options)
-  const request = async (method: 'GET' | 'POST' | 'DELETE', path: string, parameters: Parameters, body?: unknown): Promise<unknown> => {
+  const send = async (method: 'GET' | 'POST' | 'DELETE', path: string, parameters: Parameters, body?: unknown): Promise<unknown> => {
     const query = new URLSearchParams(parameters.map(([name, value]): [string, string] => [name, value])).toString()
     const url = `${base}${path}${query === '' ? '' : `?${query}`}`
     const startedMs = performance.now()
@@ -107,6 +107,22 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       return content.trim() === '' ? null : (JSON.parse(content) as unknown)
     } catch {
       throw new PromhiveError('UNAVAILABLE', `[${method} ${path}] the answer is not JSON: is this an Alertmanager?`)
+    }
+  }
+  const serverFlags = onFirstUse(async () => {
+    const response = await send('GET', '/api/v1/status/flags', []).catch(() => null)
+    return (response as Readonly<{ data?: Readonly<Record<string, string>> }> | null)?.data ?? {}
+  })
+  /** The URL may be that of `promhive serve`, which offers its embedded Alertmanager below /alertmanager. */
+  const request: typeof send = async (method, path, ...rest) => {
+    try {
+      return await send(method, path, ...rest)
+    } catch (thrown) {
+      const flags = thrown instanceof Refusal && thrown.message.endsWith('404 page not found') ? await serverFlags() : {}
+      if ((flags['alertmanager.config.file'] ?? '') === '') throw thrown
+      if (!['', flags['web.config.file']].includes(flags['alertmanager.web.config.file']))
+        throw new PromhiveError('FORBIDDEN', 'the Alertmanager of this server has its own users: give its address as --alertmanager.url')
+      return send(method, `/alertmanager${path}`, ...rest)
     }
   }
   /** Compares the versions. A server that does not report its version is used without a warning. */

@@ -81,7 +81,8 @@ export async function summarizeIncidents(words: readonly string[], flags: Incide
 }
 
 export async function showIncident(id: string, flags: Pick<IncidentFlags, 'timezone'>, json: boolean, session: Session): Promise<void> {
-  if (!/^[\w-]+$/.test(id) || id === 'summary') throw new PromhiveError('BAD_REQUEST', `${quote(id)} is not the id of an incident`)
+  if (!/^[\w-]+$/.test(id) || ['summary', 'notifications'].includes(id))
+    throw new PromhiveError('BAD_REQUEST', `${quote(id)} is not the id of an incident`)
   if (json) return session.io.print(JSON.stringify(await request(session, `/${id}`, [])))
   session.io.write(await request<string>(session, `/${id}/markdown`, [['timezone', zoneOf(flags)]]))
 }

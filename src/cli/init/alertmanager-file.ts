@@ -13,6 +13,8 @@ const link =
   '{{ with index (or .Alerts.Firing .Alerts) 0 }}{{ if eq $.ExternalURL (reReplaceAll "/graph[?].*" "" .GeneratorURL) }}' +
   '{{ $.ExternalURL }}/alert?{{ range .Labels.SortedPairs }}{{ urlquery .Name }}={{ urlquery .Value }}&{{ end }}' +
   '__at={{ .StartsAt.UnixMilli }}{{ else }}{{ template "__alertmanagerURL" $ }}{{ end }}{{ end }}'
+/** For services whose titles cannot be links. The link comes first, because a long message is cut. */
+const linked = (template: string): string => `[Open the incident](${link})\n{{ template "${template}" . }}`
 /** PagerDuty refuses an event whose severity it does not know. */
 const severity = '{{ $s := .CommonLabels.severity }}{{ if eq $s "critical" "warning" "info" }}{{ $s }}{{ else }}error{{ end }}'
 
@@ -20,8 +22,8 @@ const severity = '{{ $s := .CommonLabels.severity }}{{ if eq $s "critical" "warn
 const texts: Readonly<Record<string, object>> = {
   email: { headers: { Subject: title } },
   slack: { title, title_link: link, fallback: title, text: lines },
-  discord: { title },
-  msteamsv2: { title },
+  discord: { title, message: linked('discord.default.message') },
+  msteamsv2: { title, text: linked('msteamsv2.default.text') },
   pagerduty: { description: title, client_url: link, severity, source: '{{ or .CommonLabels.instance "Promhive" }}' },
 }
 

@@ -6,6 +6,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { showHidden } from '../../base/hidden-characters.ts'
 import { backtestLimits } from '../../base/limits.ts'
 import { loadAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import { diagnosisPath, type QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
 import { parseConfig } from '../../config/prometheus-config.ts'
 import { loadRuleFiles } from '../../config/rule-files.ts'
 import { parseDuration, printDuration } from '../../model/duration.ts'
@@ -92,6 +93,10 @@ async function describeServer(client: ApiClient, features: PromqlFeatures): Prom
     groups: rules?.groups ?? [],
     isHive: (flags?.['cluster.nats'] ?? '') !== '',
     source,
+    async diagnose(query: string, timeMs: number) {
+      const parameters = Object.entries({ query, time: secondsText(timeMs) })
+      return (await client.request('POST', diagnosisPath, parameters, statusTimeoutMs)).data as QueryDiagnosis | null
+    },
   }
   const assumed = `groups without an interval are evaluated every ${printDuration(config.global.evaluationIntervalMs)}, and alerts get no external labels`
   return { server, notes: printed === null ? [`The server does not show its configuration, so ${assumed}`] : [] }

@@ -72,13 +72,20 @@ async function mismatchOf(stored: StoredSeries, selector: Selector, current: Sel
   const suspects = selector.filter((matcher) => !current.includes(matcher))
   for (const suspect of suspects) {
     const others = selector.filter((matcher) => matcher !== suspect)
-    if (!(await stored.isCurrent(others))) continue
-    const values = await stored.values(suspect.name, others)
-    const shown = values.slice(0, valuesShown).map((value) => quote(value.slice(0, valueLengthMax)))
-    const had = values.length === 0 ? `They have no label ${suspect.name}` : `Their label ${suspect.name} is ${shown.join(' or ')}`
-    return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. ${had}${values.length > valuesShown ? ', among others' : ''}.`
+    if (await stored.isCurrent(others)) return exclusionText(suspect, others, await stored.values(suspect.name, others))
+  }
+  // Several matchers are wrong, as when a wrong job has left a dashboard's variable empty. The job is then the cause
+  for (const suspect of suspects.toSorted((a, b) => Number(a.value === '') - Number(b.value === ''))) {
+    const values = await stored.values(suspect.name, current)
+    if (values.length > 0 && !(await stored.isCurrent([...current, suspect]))) return exclusionText(suspect, current, values)
   }
   return `No series of ${selectorText(current)} has ${suspects.map((matcher) => printMatcher(matcher)).join(' and ')}.`
+}
+
+function exclusionText(suspect: Matcher, others: Selector, values: readonly string[]): string {
+  const shown = values.slice(0, valuesShown).map((value) => quote(value.slice(0, valueLengthMax)))
+  const had = values.length === 0 ? `They have no label ${suspect.name}` : `Their label ${suspect.name} is ${shown.join(' or ')}`
+  return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. ${had}${values.length > valuesShown ? ', among others' : ''}.`
 }
 
 export function selectorText(selector: Selector): string {

@@ -1,13 +1,18 @@
 // Serves the routes of incidents from the record, and from the samples of ALERTS for the time before it.
 import type { IncidentRequest, IncidentsBackend, WithWarnings } from '../../api/prometheus/rules/incident-routes.ts'
 import type { SeriesBackend } from '../../api/prometheus/series-routes.ts'
+import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
+import type { DeploymentSource } from '../../incidents/find-deployments.ts'
 import type { SampleSource } from '../../incidents/from-samples.ts'
 import { incidentMarkdown } from '../../incidents/markdown.ts'
 import type { IncidentFilter, IncidentReader } from '../../incidents/reader.ts'
 import { equals } from '../../model/matcher.ts'
 import { metricNameLabel } from '../../model/labels.ts'
 import type { Queryable } from '../../query/queryable.ts'
+import { selectorReads } from '../../query/selector-reads.ts'
+import { shardsQueryable } from '../../query/shards-queryable.ts'
+import type { Storage } from '../storage/storage.ts'
 import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import { exclusionCheck } from '../prometheus/unprotected-parts.ts'
@@ -45,13 +50,22 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
   return {
     list: (request, filter, { limit, after }) => read(request, (reader) => reader.list(filter, limit, after), filter),
     summary: (request, filter, zone) => read(request, (reader) => reader.summary(filter, zone), filter),
+    notifications: (request, filter) => read(request, (reader) => reader.notifications(filter)),
     get: (request, id) => read(request, (reader) => reader.get(id)),
     markdown: (request, id, zone) =>
       read(request, async (reader) => {
+        // A post-mortem may be exported before the next round
+        await deps.incidents.recordDeployments()
         const incident = await reader.get(id)
         return incidentMarkdown(incident, zone, `${deps.settings.externalUrl}/incident?id=${incident.id}`)
       }),
   }
+}
+
+/** Reads the local samples of all tenants. */
+export function deploymentSource(storage: Storage, series: Series): DeploymentSource {
+  const cancellation = new Cancel()
+  return { ...selectorReads(shardsQueryable(storage), cancellation), select: sampleReader(series, { scope: null, cancellation }) }
 }
 
 /** Only local samples are read, because queries of the bucket hide staleness markers. Warns if the bucket has earlier alerts. */
@@ -82,7 +96,7 @@ async function bucketWarnings(
   }
 }
 
-function sampleReader(series: Series, { scope, cancellation }: IncidentRequest): SampleSource['select'] {
+function sampleReader(series: Series, { scope, cancellation }: Pick<IncidentRequest, 'scope' | 'cancellation'>): SampleSource['select'] {
   const advice = 'shorten the range, or add matchers'
   let left = samplesMax
   return async (matchers, startMs, endMs) => {

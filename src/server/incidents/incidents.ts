@@ -7,6 +7,8 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { clientBytes } from '../../base/memory/client-memory.ts'
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
+import { DeploymentRecorder } from '../../incidents/deployment-recorder.ts'
+import type { DeploymentSource } from '../../incidents/find-deployments.ts'
 import { IncidentReader, type ReaderDependencies } from '../../incidents/reader.ts'
 import { IncidentRecorder, type RuleSlots } from '../../incidents/recorder.ts'
 import { IncidentStore } from '../../incidents/store.ts'
@@ -30,7 +32,7 @@ const reviewEveryMs = 60_000
 /** Expired incidents are hidden at once. They are deleted when the clock has been steady for this long, so a wrong one can be corrected. */
 const steadyMs = 6 * 3_600_000
 const clockSetMs = 3_600_000
-/** How long a request waits for the file to be read. */
+/** How long a request waits for the file to be read, or for deployments. */
 const loadMsMax = 10_000
 
 export class Incidents {
@@ -38,6 +40,9 @@ export class Incidents {
   readonly recorder: IncidentRecorder
   /** Set when the rules are created. Returns null while it is unknown which rules other nodes evaluate. */
   ruleSlots: () => RuleSlots | null = () => null
+  /** Set by the server. Returns null while the storage is not ready. */
+  deploymentSource: () => DeploymentSource | null = () => null
+  readonly #deployments: DeploymentRecorder
   readonly #ports: IncidentPorts
   readonly #tenantLabel: () => string
   readonly #steps: ClockSteps
@@ -61,6 +66,7 @@ export class Incidents {
       retentionMs: flags['incidents.retention'],
       sizeMax: Math.min(flags['incidents.max-size'], clientBytes(memory.limitBytes, 'incidents')),
     })
+    this.#deployments = new DeploymentRecorder(this.store, scopeLabel)
     const isCurrent = (): boolean => hive === null || this.#exchange?.isCurrent === true
     this.recorder = new IncidentRecorder({ store: this.store, tenantLabel: scopeLabel, isCurrent })
   }
@@ -84,10 +90,17 @@ export class Incidents {
   #review(): void {
     const nowMs = this.#ports.clock.monotonicMs()
     this.recorder.review(this.ruleSlots(), this.#exchange?.hasAlertmanager)
+    void this.recordDeployments()
     if (Math.abs(this.#steps.read().stepMs) > clockSetMs) this.#expireAfterMs = nowMs + steadyMs
     if (nowMs < this.#expireAfterMs) return
     this.#expireAfterMs = nowMs + steadyMs
     this.store.removeExpired()
+  }
+
+  /** Brings the deployments of the latest incidents up to date. A slow round goes on in the background. */
+  async recordDeployments(): Promise<void> {
+    const source = this.store.isLoaded ? this.deploymentSource() : null
+    if (source !== null) await Promise.race([this.#deployments.update(source), this.#ports.clock.sleep(loadMsMax)])
   }
 
   /** Throws UNAVAILABLE if the file has not been read. */
@@ -125,6 +138,7 @@ export class Incidents {
   async close(): Promise<void> {
     this.#isClosed = true
     for (const cancel of this.#timers) cancel()
+    this.#deployments.close()
     await this.recorder.close()
     await this.#exchange?.close()
     await this.store.close()

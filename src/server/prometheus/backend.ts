@@ -18,6 +18,7 @@ import type { CardinalityBackend } from '../../api/prometheus/cardinality-routes
 import { metricUse, seriesGrowth, type MetricUseDependencies } from './cardinality-backend.ts'
 import type { BacktestDependencies } from './backtests.ts'
 import { rulesBackend, targetsBackend, type ControlDependencies } from './control-backend.ts'
+import { diagnoseQuery } from './diagnosis-backend.ts'
 import { counting, readBackends, type ReadDependencies } from './read-backend.ts'
 import { statusBackend, type StatusDependencies } from './status-backend.ts'
 import { incidentsBackend, type IncidentDependencies } from '../incidents/backend.ts'
@@ -75,6 +76,7 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
     ruler: rulerBackend(deps),
     documents: deps.documents,
     backtests: backtestBackend(deps),
+    diagnose: (request, signal) => diagnoseQuery(deps, request, signal),
     incidents: incidentsBackend(deps, series),
     status: statusBackend(deps),
     admin: {

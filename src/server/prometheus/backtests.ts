@@ -1,6 +1,5 @@
 // Backtests for the HTTP API. Their queries are those of a client, so they share its limits, its memory and its place in the query log.
 import type { AlertmanagerConnection } from '../../../actors/notifier/notifier.ts'
-import type { QueryService } from '../../query/query-service.ts'
 import type { Backtest } from '../../../protocols/http/backtest.ts'
 import type { BacktestBackend, BacktestRequest } from '../../api/prometheus/backtest-routes.ts'
 import type { Cancellation } from '../../base/cancel.ts'
@@ -9,13 +8,12 @@ import { backtestLimits } from '../../base/limits.ts'
 import { releasePages } from '../../base/memory/shared-pages.ts'
 import { parseRuleFile } from '../../config/rule-files.ts'
 import { labelsFrom } from '../../model/labels.ts'
-import type { Clock } from '../../ports/clock.ts'
 import { parseMetricSelector } from '../../promql/parse/parse.ts'
 import type { RuleGroup } from '../../rules/options.ts'
 import { printProblem } from '../../schema/problem.ts'
-import type { Loaded } from './configuration.ts'
+import { diagnoseQuery } from './diagnosis-backend.ts'
+import type { ReadDependencies } from './read-backend.ts'
 import { ruleChecks } from './rule-checks.ts'
-import type { Settings } from './settings.ts'
 import { Allowance } from '../../backtest/allowance.ts'
 import { backtest, schedule, type BacktestedServer, type BacktestOptions } from '../../backtest/backtest.ts'
 import type { Routing } from '../../backtest/notification-replay.ts'
@@ -25,17 +23,14 @@ import { unitTest } from '../../backtest/unit-test.ts'
 import { mergePairs } from '../../model/label-changes.ts'
 import { tenantsOf } from '../../model/scope.ts'
 
-export type BacktestDependencies = Readonly<{
-  settings: Settings
-  clock: Clock
-  loaded: () => Loaded
-  queries: () => QueryService
-  scopeLabel: () => string
-  /** Null unless the users of this server may read its embedded Alertmanager. */
-  alertmanager: object | null
-  ownAlertmanagerConfig: () => Required<Pick<Routing, 'config' | 'saved' | 'tenancy'>> | null
-  alertmanagerConnections: () => readonly AlertmanagerConnection[]
-}>
+export type BacktestDependencies = ReadDependencies &
+  Readonly<{
+    scopeLabel: () => string
+    /** Null unless the users of this server may read its embedded Alertmanager. */
+    alertmanager: object | null
+    ownAlertmanagerConfig: () => Required<Pick<Routing, 'config' | 'saved' | 'tenancy'>> | null
+    alertmanagerConnections: () => readonly AlertmanagerConnection[]
+  }>
 
 /** Alertmanagers of one cluster have the same routes, so only a few are tried. */
 const alertmanagersTried = 3
@@ -92,7 +87,7 @@ export class ServerBacktests implements BacktestBackend {
     const checks = { ...ruleChecks(features), nameValidation: config.global.metricNameValidationScheme }
     const { groups, problems } = parseRuleFile(request.rules, 'rules', checks)
     if (problems.length > 0) throw new PromhiveError('BAD_REQUEST', problems.slice(0, 10).map(printProblem).join('\n'))
-    const server = {
+    const server: BacktestedServer = {
       config,
       features,
       externalUrl,
@@ -100,6 +95,8 @@ export class ServerBacktests implements BacktestBackend {
       groups: running.filter(({ owner }) => owner === undefined || (request.scope?.includes(owner) ?? true)),
       isHive: flags['cluster.nats'] !== '',
       source: this.#source(request, signal),
+      diagnose: (query, timeMs) =>
+        diagnoseQuery(this.#deps, { query, timeMs, scope: request.scope ?? null, origin: request.origin }, signal),
     }
     this.#running++
     try {

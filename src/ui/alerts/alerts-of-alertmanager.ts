@@ -1,7 +1,7 @@
 // Alerts in an Alertmanager, and its decisions about them.
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import type { Parameters } from '../server/api.ts'
-import { equalMatchers, matchersText } from './matchers.ts'
+import { equalMatchers, selectorText } from './matchers.ts'
 import type { LabelSet } from '../text.ts'
 
 export type SentAlert = Readonly<{
@@ -117,14 +117,4 @@ export function finderOf<T extends Readonly<{ labels: LabelSet }>>(sent: readonl
   }
 }
 
-export const selectorOf = (labels: LabelSet): string => `{${matchersText(equalMatchers(labels))}}`
-
-/**
- * A query for the time, in seconds, at which each alert began that is active now and was active five minutes ago.
- * The value of ALERTS_FOR_STATE is the time that the rule knows, which changes at a restart.
- * So the right time is the first value after the last gap or, without a gap within the day, the lowest value of the day.
- */
-export function beginsQuery(): string {
-  const series = 'ALERTS_FOR_STATE'
-  return `(last_over_time((${series} unless ${series} offset 5m)[1d:5m]) or min_over_time(${series}[1d])) and ${series} offset 5m`
-}
+export const selectorOf = (labels: LabelSet): string => selectorText(equalMatchers(labels))

@@ -31,11 +31,17 @@ function unquoted(text: string): string | null {
 
 export const operatorOf = ({ isRegex, isEqual }: Matcher): string => `${isEqual ? '=' : '!'}${isRegex ? '~' : isEqual ? '' : '='}`
 
-export function matcherText(matcher: Matcher): string {
+function printed(matcher: Matcher, plainName: RegExp): string {
   const { name, value } = matcher
-  const shown = /^[a-zA-Z_][\w.:]*$/.test(name) ? name : JSON.stringify(name)
+  const shown = plainName.test(name) ? name : JSON.stringify(name)
   return `${shown}${operatorOf(matcher)}${JSON.stringify(value)}`
 }
+
+export const matcherText = (matcher: Matcher): string => printed(matcher, /^[a-zA-Z_][\w.:]*$/)
+
+/** Unlike Alertmanager, PromQL needs quotes around a name with dots. */
+export const selectorText = (matchers: readonly Matcher[]): string =>
+  `{${matchers.map((one) => printed(one, /^[a-zA-Z_]\w*$/)).join(', ')}}`
 
 export const matchersText = (matchers: readonly Matcher[]): string => matchers.map(matcherText).join(', ')
 

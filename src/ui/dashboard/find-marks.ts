@@ -1,81 +1,95 @@
-// Finds restarts, new versions and firing alerts in a time range, with one query for each kind.
+// Finds the marks of a time range: firing alerts in the record of incidents, and restarts and new versions in samples. Each step of these
+// queries covers all samples since the previous one, so that a long range misses no short event.
+import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import { levelOf, rankOf } from '../alerts/severity.ts'
+import { incidentsApi, inSeconds } from '../incidents/incident-text.ts'
 import { callApi, gapsIn } from '../server/api.ts'
-import type { LabelSet } from '../text.ts'
+import { timeText, type LabelSet } from '../text.ts'
 import type { Mark } from './marks.ts'
 
 export type PageMarks = readonly (Mark & Readonly<{ labels: LabelSet }>)[]
 /** `gaps` are the server's warnings that data is missing. */
 export type FoundMarks = Readonly<{ marks: PageMarks; gaps: readonly string[] }>
 
+type Series = SeriesData['result']
+
+const targetLabels = ['job', 'instance', 'namespace', 'cluster']
+const versions = '{__name__=~".+_build_info", version!=""}'
+
 export async function findMarks(startMs: number, endMs: number, stepMs: number, signal: AbortSignal): Promise<FoundMarks> {
-  const over = (query: string) =>
-    callApi<SeriesData>(
-      'api/v1/query_range',
-      { query, start: String(startMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000), limit: '500' },
-      signal,
-    )
-  const [starts, versions, alerts] = await Promise.all([
-    over('max by (job, instance, namespace, cluster) (process_start_time_seconds)'),
-    over('group by (job, instance, namespace, cluster, version) ({__name__=~".+_build_info", version!=""})'),
-    over('ALERTS{alertstate="firing"}'),
+  // The last step is at the end of the range, where the newest events are
+  const steps = { ...inSeconds({ startMs: endMs - Math.ceil((endMs - startMs) / stepMs) * stepMs, endMs }), step: String(stepMs / 1000) }
+  const over = (query: string) => callApi<SeriesData>('api/v1/query_range', { query, ...steps, limit: '500' }, signal)
+  const byVersion = `group by (${targetLabels.join()}, version)`
+  const [starts, running, alerts] = await Promise.all([
+    over(`max by (${targetLabels.join()}) (max_over_time(process_start_time_seconds[${stepMs}ms]))`),
+    over(`${byVersion} (${versions}) or 0 * ${byVersion} (last_over_time(${versions}[${stepMs}ms]))`),
+    callApi<IncidentList>(incidentsApi, { ...inSeconds({ startMs, endMs }), state: ['firing', 'resolved'], limit: '1000' }, signal),
   ])
+  const { incidents, next } = alerts.data
   return {
-    marks: [
-      ...restarts(starts.data.result, startMs),
-      ...newVersions(versions.data.result, startMs, stepMs),
-      ...firing(alerts.data.result, stepMs),
+    marks: [...targetMarks(starts.data.result, running.data.result).filter(({ fromMs }) => fromMs >= startMs), ...firing(incidents)],
+    gaps: [
+      // Marks show no notifications, so it does not matter if the Alertmanager withholds them
+      ...gapsIn([starts, running, alerts].flatMap(({ warnings }) => warnings)).filter((text) => !text.startsWith('notifications')),
+      ...(next === null ? [] : [`alerts that began before ${timeText(incidents.at(-1)!.startMs)} are too many to mark`]),
     ],
-    gaps: gapsIn([starts, versions, alerts].flatMap(({ warnings }) => warnings)),
   }
 }
 
 const where = ({ job = '', instance = '' }: LabelSet): string => [job, instance].filter((part) => part !== '').join(' ')
 
-function restarts(series: SeriesData['result'], startMs: number): PageMarks {
-  return series.flatMap(({ metric, values = [] }) =>
-    [...new Set(values.map(([, text]) => Number(text) * 1000))]
-      .filter((ms) => ms >= startMs)
-      .map((ms) => ({ kind: 'restart' as const, fromMs: ms, toMs: ms, text: `${where(metric)} started`, labels: metric })),
-  )
-}
-
-/** Versions that replaced another one of the same program. */
-function newVersions(series: SeriesData['result'], startMs: number, stepMs: number): PageMarks {
-  return series.flatMap(({ metric, values = [] }) => {
-    const ms = (values[0]?.[0] ?? 0) * 1000
-    const isNew =
-      ms > startMs + stepMs &&
-      series.some(
-        (other) =>
-          other.metric['version'] !== metric['version'] &&
-          where(other.metric) === where(metric) &&
-          (other.values?.[0]?.[0] ?? Infinity) * 1000 < ms,
-      )
-    return isNew
-      ? [{ kind: 'version' as const, fromMs: ms, toMs: ms, text: `${where(metric)}: version ${metric['version'] ?? ''}`, labels: metric }]
-      : []
+/** @param running has 1 at the steps at which a version ran, and 0 if it ran only between that step and the previous one. */
+export function targetMarks(starts: Series, running: Series): PageMarks {
+  const targets = Map.groupBy([...starts, ...running], ({ metric }) => JSON.stringify(targetLabels.map((name) => metric[name])))
+  return [...targets.values()].flatMap((series) => {
+    const labels = series[0]!.metric
+    const mark = (kind: Mark['kind'], ms: number, text: string) => ({ kind, fromMs: ms, toMs: ms, text: where(labels) + text, labels })
+    const startAt = new Map('version' in labels ? [] : series[0]!.values?.map(([step, text]) => [step, Number(text) * 1000]))
+    const deployments = versionChanges(series.filter(({ metric }) => 'version' in metric)).map(({ previous, step, version }) => {
+      const hasRestarted = startAt.has(step) && startAt.get(step) !== startAt.get(previous)
+      return mark('version', hasRestarted ? startAt.get(step)! : step * 1000, `: version ${version}`)
+    })
+    const restarts = new Set(startAt.values()).difference(new Set(deployments.map(({ fromMs }) => fromMs)))
+    return [...Array.from(restarts, (ms) => mark('restart', ms, ' started')), ...deployments]
   })
 }
 
+/** A version that a target began to run between two steps, whose times are in seconds. */
+type VersionChange = Readonly<{ previous: number; step: number; version: string }>
+
+function versionChanges(series: Series): VersionChange[] {
+  const samples = series.flatMap(({ metric, values = [] }) =>
+    values.map(([step, text]) => ({ step, version: metric['version']!, isLast: text === '1' })),
+  )
+  const changes: VersionChange[] = []
+  let [known, previous] = [new Set<string>(), 0]
+  for (const [step, all] of [...Map.groupBy(samples, (one) => one.step)].sort(([a], [b]) => a - b)) {
+    const passing = all.filter(({ version, isLast }) => !isLast && !known.has(version))
+    // After another version, a known one is a rollback
+    const begun = all.filter(({ version, isLast }) => isLast && (passing.length > 0 || !known.has(version)))
+    // The first version of a target replaces none
+    for (const { version } of known.size > 0 ? [...passing, ...begun] : passing.length > 0 ? begun : [])
+      changes.push({ previous, step, version })
+    // A target that is down keeps its last version
+    const last = [all.filter(({ isLast }) => isLast), passing].find(({ length }) => length > 0)
+    if (last !== undefined) known = new Set(last.map(({ version }) => version))
+    previous = step
+  }
+  return changes
+}
+
 /** The worst alerts come last, so that they are drawn over the others. */
-function firing(series: SeriesData['result'], stepMs: number): PageMarks {
-  return series
-    .toSorted((a, b) => rankOf(b.metric) - rankOf(a.metric))
-    .flatMap(({ metric, values = [] }) => {
-      const spans: { fromMs: number; toMs: number }[] = []
-      for (const [seconds] of values) {
-        const last = spans.at(-1)
-        if (last !== undefined && seconds * 1000 - last.toMs <= stepMs) last.toMs = seconds * 1000
-        else spans.push({ fromMs: seconds * 1000, toMs: seconds * 1000 })
-      }
-      return spans.map((span) => ({
-        ...span,
-        kind: 'firing' as const,
-        level: levelOf(metric),
-        text: `${metric['alertname'] ?? ''} fires`,
-        labels: metric,
-      }))
-    })
+function firing(incidents: readonly ListedIncident[]): PageMarks {
+  return incidents
+    .toSorted((a, b) => rankOf(b.labels) - rankOf(a.labels))
+    .map(({ labels, addedLabels, firedMs, endMs }) => ({
+      kind: 'firing',
+      fromMs: firedMs!,
+      toMs: endMs ?? Infinity,
+      level: levelOf(labels),
+      text: `${labels['alertname'] ?? ''} fires`,
+      labels: { ...addedLabels, ...labels },
+    }))
 }

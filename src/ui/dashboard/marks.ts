@@ -32,7 +32,7 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
       firing: { bad: visible('red', colors.theme, 3), warning: visible('orange', colors.theme, 3), off: colors.quiet }[level],
       file: visible(color, colors.theme, 3) || colors.main,
     }[kind]
-    const width = Math.max(devicePixelRatio, right - left)
+    const width = Math.max((kind === 'firing' ? stripPx : 1) * devicePixelRatio, right - left)
     // The strip lies in the padding above the graph, where it covers no line
     if (kind === 'firing') ctx.fillRect(left, bbox.top - (stripPx + 2) * devicePixelRatio, width, stripPx * devicePixelRatio)
     else if (kind === 'file') ctx.fillRect(left, bbox.top, width, bbox.height)

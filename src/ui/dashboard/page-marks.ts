@@ -13,9 +13,11 @@ export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
   const [isDue, setDue] = useState(false)
   useEffect(() => void setTimeout(() => setDue(true), 1_000), [])
   const stepMs = Math.max(15_000, Math.ceil((shown.endMs - shown.startMs) / 250 / 1000) * 1000)
-  const [startMs, endMs] = [shown.startMs, shown.endMs].map((ms) => Math.floor(ms / stepMs) * stepMs) as [number, number]
+  const { startMs, endMs } = shown
+  // The marks of a long range are not loaded with every refresh
+  const tick = `${stepMs} ${Math.floor(startMs / stepMs)} ${Math.floor(endMs / Math.max(15_000, stepMs / 20))}`
   const load = async (signal: AbortSignal) => (await import('./find-marks.ts')).findMarks(startMs, endMs, stepMs, signal)
-  return useLoad(isOn && isDue ? 'marks' : null, load, { tick: `${startMs} ${endMs}` }).answer ?? { marks: [], gaps: [] }
+  return useLoad(isOn && isDue ? 'marks' : null, load, { tick }).answer ?? { marks: [], gaps: [] }
 }
 
 const placeLabels = ['job', 'instance', 'namespace', 'cluster'] as const

@@ -9,7 +9,7 @@ import { useGaps, useLoad, type Loaded } from '../server/load.ts'
 import { countText, seriesText, type LabelSet } from '../text.ts'
 import { incidentsApi, exactClock, incidentLink, inSeconds, listLink, type Range } from './incident-text.ts'
 import { rangeParameters } from './ranges.ts'
-import { changedTargetsQuery, eventMetrics, isRelated, targetEvents, type NearbyEvent } from './target-events.ts'
+import { changedTargetsQuery, eventMetrics, isRelated, targetEvents, type NearbyEvent } from '../../../protocols/http/target-events.ts'
 
 /** Both lists have the oldest event first. `notes` say what was left out, and `gaps` are the server's warnings. */
 export type Nearby = Readonly<{
@@ -20,25 +20,11 @@ export type Nearby = Readonly<{
 }>
 
 const minuteMs = 60_000
-const beforeMs = 30 * minuteMs
-const afterMs = 5 * minuteMs
 /** These bound the samples that a page reads. */
-const firstPartMs = 60 * minuteMs
 const targetsMax = 25
 const alertsMax = 500
 /** More alerts with the same name are one line, because a failed machine causes many. */
 const namesakesMax = 3
-
-/** The cause is often detected slightly later than the alert. */
-export const rangeBefore = (startMs: number): Range => ({ startMs: startMs - beforeMs, endMs: startMs + minuteMs })
-
-/** The whole incident with the time around it; of a long one, only its beginning and its end. */
-export function rangesAround({ startMs, endMs }: Pick<ListedIncident, 'startMs' | 'endMs'>): Range[] {
-  const first = { startMs: startMs - beforeMs, endMs: startMs + firstPartMs }
-  if (endMs === null) return [first]
-  const last = { startMs: endMs - beforeMs, endMs: endMs + afterMs }
-  return last.startMs <= first.endMs ? [{ ...first, endMs: last.endMs }] : [first, last]
-}
 
 type Subject = Readonly<{ id: string; labels: LabelSet }>
 

@@ -1,9 +1,9 @@
 // Events in the half hour before an incident: restarts, deployments, failed targets, reloaded configurations, and other alerts.
 import type { ListedIncident } from '../../../protocols/http/incidents.ts'
+import { rangeBefore, type NearbyEvent } from '../../../protocols/http/target-events.ts'
 import { EventList } from './event-list.tsx'
-import { rangeBefore, useNearby } from './nearby-events.ts'
+import { useNearby } from './nearby-events.ts'
 import styles from './incident-timeline.module.css'
-import type { NearbyEvent } from './target-events.ts'
 
 export function ShortlyBefore({ incident: { id, labels, startMs }, now }: { incident: ListedIncident; now: number }) {
   const { state, answer } = useNearby({ id, labels }, [rangeBefore(startMs)], now)

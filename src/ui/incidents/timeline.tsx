@@ -1,20 +1,29 @@
 // The timeline of an incident: its record and the events of its machine, in the order of their times, and then events elsewhere.
 import { markdownOf, shortenedTimelineNote } from '../../../protocols/http/incident-text.ts'
 import type { Incident } from '../../../protocols/http/incidents.ts'
+import { isSameEvent, rangesAround } from '../../../protocols/http/target-events.ts'
 import { CopyButton } from '../parts/copy-button.tsx'
 import { hasAlertmanager, showsAlertmanager, useFlags } from '../server/flags.ts'
 import { timeText } from '../text.ts'
 import { EventList, recordedEvents, type ShownEvent } from './event-list.tsx'
 import { exactClock, formatWith, incidentLink, zoneName } from './incident-text.ts'
-import { rangesAround, useNearby } from './nearby-events.ts'
+import { useNearby } from './nearby-events.ts'
 import styles from './incident-timeline.module.css'
+
+/** Adds the recorded deployments that samples no longer show. */
+function withDeployments(found: readonly ShownEvent[], { deployments = [] }: Incident, isRelated: boolean): ShownEvent[] {
+  const missing = deployments.filter((one) => one.isRelated === isRelated && !found.some((other) => isSameEvent(one, other)))
+  return [...found, ...missing.map((one): ShownEvent => ({ ...one, level: 'off', kind: 'deployed' }))].sort((a, b) => a.atMs - b.atMs)
+}
 
 export function Timeline({ incident, now }: { incident: Incident; now: number }) {
   const { id, labels, startMs, endMs, source } = incident
   const flags = useFlags()
   const ranges = rangesAround(incident)
   const nearby = useNearby({ id, labels }, ranges, now)
-  const { related = [], elsewhere = [], notes: limits = [], gaps = [] } = nearby.answer ?? {}
+  const { notes: limits = [], gaps = [] } = nearby.answer ?? {}
+  const related = withDeployments(nearby.answer?.related ?? [], incident, true)
+  const elsewhere = withDeployments(nearby.answer?.elsewhere ?? [], incident, false)
   const recorded = recordedEvents(incident, showsAlertmanager(flags))
   const events: ShownEvent[] = [...related, ...recorded].sort((a, b) => a.atMs - b.atMs)
   const before = events.filter(({ atMs }) => atMs < startMs)

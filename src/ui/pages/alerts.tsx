@@ -14,7 +14,7 @@ import { Chips, Choice, Filter } from '../design/choices.tsx'
 import { capitalized, countText, matches } from '../text.ts'
 import { AlertLines } from './alerts/alert-lines.tsx'
 import { receiversOf, rowsOf, searchedText, statesOf } from './alerts/alert-rows.ts'
-import { useBegins } from './alerts/alert-since.ts'
+import { useActiveIncidents } from './alerts/active-incidents.ts'
 import { Empty } from '../design/empty.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 
@@ -35,8 +35,8 @@ export default function AlertsPage() {
   const lost = useMemo(() => lostMessages(history?.data), [history])
   const notifiedMs = useMemo(() => notificationTimes(history?.data), [history])
   const rules = answer?.data.groups.flatMap((group) => group.rules) ?? []
-  const beganAt = useBegins()
-  const all = useMemo(() => rowsOf(rules, known.alerts, beganAt, isAcknowledged), [answer, known, beganAt])
+  const incidents = useActiveIncidents()
+  const all = useMemo(() => rowsOf(rules, known.alerts, incidents, isAcknowledged), [answer, known, incidents])
   const found = search === '' ? all : all.filter((row) => matches(search, searchedText(row)))
   const count = (of: string): number => found.filter((row) => statesOf(row).includes(of)).length
   const shown = found.filter((row) => state.length === 0 || statesOf(row).some((one) => state.includes(one)))

@@ -21,7 +21,8 @@ import { countText, durationText, matches } from '../text.ts'
 import { GroupCard, isBroken, isInState, type Group, type Rule } from './rules/group-card.tsx'
 import { groupLink, savesRules } from './rules/requests.ts'
 
-const stateOf = (rule: Rule): string => (rule.health === 'ok' && rule.emptySelectors !== undefined ? 'empty' : rule.health)
+const stateOf = (rule: Rule): string =>
+  isBroken(rule) ? 'err' : rule.health === 'ok' && rule.emptySelectors !== undefined ? 'empty' : rule.health
 /** A rule that fires is also found by its health. */
 const statesOf = (rule: Rule): readonly string[] => [stateOf(rule), ...(isInState(rule, 'firing') ? ['firing'] : [])]
 /** The share of its interval that a group's evaluation takes. */

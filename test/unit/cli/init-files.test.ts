@@ -78,3 +78,16 @@ it("links to the alert in the title, or to the list if it is another server's", 
   )
   expect(linkOf('http://other/graph?g0.expr=up')).toBe('http://a/graphs/#/alerts?receiver=team')
 })
+
+it.each([
+  ['discord', 'message'],
+  ['msteamsv2', 'text'],
+])('begins the message for %s with a link to the incident', (integration, key) => {
+  const file = alertmanagerFile([{ integration, options: { webhook_url: 'http://127.0.0.1:1/' } }])
+  const template = parseAlertmanagerConfig(file, 'alertmanager.yml').config.receivers[0][`${integration}_configs`][0][key]
+  const sample = { ...sampleNotification(0), externalUrl: 'http://a' }
+  const alerts = [{ ...sample.alerts[0], labels: ['alertname', 'Down (eu)'], generatorUrl: 'http://a/graph?g0.expr=up' }]
+  const { text } = openTemplates([], simulatedClock(0)).templates.text(template, templateData({ ...sample, alerts }))
+  expect(text.split('\n')[0]).toBe(`[Open the incident](http://a/alert?alertname=Down+%28eu%29&__at=${alerts[0].startsAt.ms})`)
+  expect(text).toContain('Alerts Firing')
+})

@@ -34,6 +34,7 @@ function drawFacts(rng: Rng, incidents: number): IncidentRecord {
     status: { version: rng.below(3), ruleKey: ['', 'x'][rng.below(2)], end: reason && { reason, atMs: rng.below(3) } },
     details: { rank: rng.below(3), annotations: ['summary', 'ü'.repeat(rng.below(4) * 2_000)], generatorUrl: '', rule: null },
     addedLabels: rng.chance(0.5) ? [] : ['region', `r${rng.below(2)}`],
+    deployments: Array.from({ length: rng.below(4) }, () => ({ atMs: rng.below(40), text: `v${rng.below(2)}`, labels: ['job', 'a'] })),
     events: Array.from({ length: rng.below(30) }, () => pageEvent(rng.below(150), { receiver: `r${rng.below(2)}` })),
   })
 }

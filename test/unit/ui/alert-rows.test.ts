@@ -8,7 +8,7 @@ import { matches } from '../../../src/ui/text.ts'
 
 const alert = (labels, state = 'firing') => ({ labels, annotations: {}, state, activeAt: '2026-01-02T03:04:05Z', value: '1' })
 const rule = (...alerts) => ({ type: 'alerting', query: 'up == 0', duration: 300, annotations: {}, alerts })
-const rows = (rules, sent = []) => rowsOf(rules, sent, (_, activeAt) => Date.parse(activeAt))
+const rows = (rules, sent = []) => rowsOf(rules, sent)
 
 it('has the worst first, then what is pending, what wakes nobody, and what is silenced', () => {
   const labels = [
@@ -112,4 +112,11 @@ it.each([
 ])('filters alerts by %s', (filter, expected) => {
   const row = { alert: { labels: { job: 'node', host: 'db' }, annotations: { summary: 'Full' } } }
   expect(matches(filter, searchedText(row))).toBe(expected)
+})
+
+it('takes the time of an alert from its incident', () => {
+  const incident = (alertname, state, firedMs) => ({ source: 'rule', labels: { alertname }, state, startMs: 1_000, firedMs })
+  const rules = [rule(alert({ alertname: 'A' }), alert({ alertname: 'B' }, 'pending'))]
+  const found = rowsOf(rules, [], [incident('A', 'firing', 7_000), incident('B', 'pending', null)])
+  expect(found.map(({ sinceMs }) => sinceMs)).toEqual([7_000, 1_000])
 })

@@ -1,14 +1,6 @@
 // What the pages conclude from an Alertmanager's groups and history.
 import { expect, it } from 'vitest'
-import { runScript, upstreamOptions } from '../../../src/promql/promqltest/runner.ts'
-import {
-  alertsOf,
-  beginsQuery,
-  deadReceivers,
-  finderOf,
-  lostMessages,
-  notificationTimes,
-} from '../../../src/ui/alerts/alerts-of-alertmanager.ts'
+import { alertsOf, deadReceivers, finderOf, lostMessages, notificationTimes } from '../../../src/ui/alerts/alerts-of-alertmanager.ts'
 
 it('an alert is muted where all its groups are', () => {
   const group = (fingerprint, ...mutedBy) => ({ alerts: [{ fingerprint, status: { mutedBy } }] })
@@ -38,20 +30,6 @@ it('a receiver that fails again and again is dead since its first failure, until
     { receiver: 'chat', why: 'refused', since: '2026-01-02T03:03:00Z', alerts: 2, isMore: false },
   ])
   expect([...lostMessages({ decisions }).values()].map(({ receiver }) => receiver)).not.toContain('chat')
-})
-
-it('an alert began after its last gap, whatever its rule says since a restart', () => {
-  const script = `load 1m
-  ALERTS_FOR_STATE{alertname="Restarted"} 1000x10 5000x20
-  ALERTS_FOR_STATE{alertname="Again"} 1000x10 stale _x9 2000x10
-  ALERTS_FOR_STATE{alertname="New"} 1000x5 stale _x22 6000x3
-
-eval instant at 31m ${beginsQuery()}
-  ALERTS_FOR_STATE{alertname="Restarted"} 1000
-  ALERTS_FOR_STATE{alertname="Again"} 2000
-`
-  const { evals, problem } = runScript(script, upstreamOptions)
-  expect([problem, ...evals.map((one) => one.problem)]).toEqual([null, null])
 })
 
 it('does not mistake an alert for one with an additional label', () => {

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { splitAtLinks } from '../../../src/ui/incidents/links-in-text.ts'
 import { defaultRange, selectorsOf } from '../../../src/ui/incidents/list-filter.ts'
 import { rangeAround } from '../../../src/ui/incidents/ranges.ts'
-import { isRelated, targetEvents } from '../../../src/ui/incidents/target-events.ts'
+import { isRelated, targetEvents } from '../../../protocols/http/target-events.ts'
 
 /** A sample every 10 s from 1,000 s; `_` stands for none. */
 const series = (name, instance, values, more = {}) => ({

@@ -6,6 +6,7 @@ import {
   type IncidentList,
   type IncidentState,
   type IncidentSummary,
+  type NotificationCount,
 } from '../../../../protocols/http/incidents.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import { timeZone, type TimeZone } from '../../../base/time-zone.ts'
@@ -35,6 +36,7 @@ type Filter = Readonly<{
 export interface IncidentsBackend {
   list(request: IncidentRequest, filter: Filter, page: Readonly<{ limit: number; after: string }>): Promise<WithWarnings<IncidentList>>
   summary(request: IncidentRequest, filter: Filter, zone: TimeZone): Promise<WithWarnings<IncidentSummary>>
+  notifications(request: IncidentRequest, filter: Filter): Promise<WithWarnings<NotificationCount>>
   /** These two throw NOT_FOUND. */
   get(request: IncidentRequest, id: string): Promise<WithWarnings<Incident>>
   markdown(request: IncidentRequest, id: string, zone: TimeZone): Promise<WithWarnings<string>>
@@ -70,6 +72,7 @@ export function incidentRoutes(
       return incidents.list(request, filterOf(request.form, language), { limit, after: request.form.first('after') })
     }),
     route('/summary', (request) => incidents.summary(request, filterOf(request.form, language), zoneOf(request.form))),
+    route('/notifications', (request) => incidents.notifications(request, filterOf(request.form, language))),
     route('/:id', (request) => incidents.get(request, request.parameters['id']!)),
     route('/:id/markdown', (request) => incidents.markdown(request, request.parameters['id']!, zoneOf(request.form))),
   ]

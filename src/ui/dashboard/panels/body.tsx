@@ -69,7 +69,8 @@ export const isEmpty = ({ frames }: PanelAnswer): boolean => !frames.some(({ fie
 /** Explains why the first expression has no result, like the page /query. */
 export function WhyEmpty({ answer, shown }: { answer: PanelAnswer; shown: Shown }) {
   const expr = answer.requests[0]?.expr ?? ''
-  const explain = async (signal: AbortSignal) => (await import('../../queries/why-empty.ts')).whyEmpty(expr, shown.endMs, signal)
+  const explain = async (signal: AbortSignal) =>
+    (await import('../../queries/why-empty.ts')).whyEmpty(expr, shown.endMs, answer.gaps, signal)
   const reason = useLoad(expr || null, explain).answer
   return <Message title="No data">{reason}</Message>
 }

@@ -1,4 +1,5 @@
 // Combines the alerts of /alerts with an Alertmanager's decisions about them, sorts them, and groups them to lines.
+import type { ListedIncident } from '../../../../protocols/http/incidents.ts'
 import type { AlertData, RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { fateOf, finderOf, type Fate, summaryTextOf, type SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
 import { rankOf } from '../../alerts/severity.ts'
@@ -20,10 +21,11 @@ export type Row = Readonly<{
 export function rowsOf(
   rules: RulesData['groups'][number]['rules'],
   sent: readonly SentAlert[],
-  beganAt: (labels: LabelSet, activeAt: string) => number,
+  incidents: readonly ListedIncident[] = [],
   isAcknowledged: (alert: SentAlert) => boolean = () => false,
 ): readonly Row[] {
   const find = finderOf(sent)
+  const incidentOf = finderOf(incidents.filter(({ source }) => source === 'rule'))
   return rules
     .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []).map((alert) => ({ alert, rule })) : []))
     .map(({ alert, rule }) => {
@@ -31,9 +33,10 @@ export function rowsOf(
       const fate: Row['fate'] = own === undefined ? 'active' : isAcknowledged(own) ? 'acknowledged' : fateOf(own)
       const rank = rankOf(alert.labels)
       const place = (fate === 'active' ? 0 : 40) + (rank === 5 ? 20 : 0) + (alert.state === 'firing' ? 0 : 10) + rank
-      const activeMs = beganAt(alert.labels, alert.activeAt)
-      // The API of rules lacks the time of firing. Without an Alertmanager, it is known to within one evaluation interval
-      const firedMs = own === undefined ? activeMs + rule.duration * 1000 : Date.parse(own.startsAt)
+      // Incidents are loaded separately, so that of a new alert may still be missing
+      const incident = incidentOf(alert.labels)
+      const activeMs = incident?.state === 'pending' ? incident.startMs : Date.parse(alert.activeAt)
+      const firedMs = incident?.firedMs ?? (own === undefined ? activeMs + rule.duration * 1000 : Date.parse(own.startsAt))
       const quotesValue = /\$value|\.Value/.test(summaryTextOf(rule.annotations))
       return { alert, expr: rule.query, sent: own, fate, place, sinceMs: alert.state === 'firing' ? firedMs : activeMs, quotesValue }
     })

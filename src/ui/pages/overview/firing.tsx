@@ -13,7 +13,7 @@ import { showsAlertmanager, useFlags } from '../../server/flags.ts'
 import { isReliable, useApi, useApiState } from '../../server/load.ts'
 import { countText } from '../../text.ts'
 import { linesOf, rowsOf, type Row } from '../alerts/alert-rows.ts'
-import { useBegins } from '../alerts/alert-since.ts'
+import { useActiveIncidents } from '../alerts/active-incidents.ts'
 import { NoRows, OverviewSection } from './section.tsx'
 
 const linesMax = 6
@@ -22,9 +22,9 @@ const linesMax = 6
 export function useAlerts() {
   const loaded = useApiState<RulesData>('api/v1/rules', { type: 'alert' }, 10_000)
   const { known, sources, isAcknowledged, reload } = useKnown(useApiState)
-  const beganAt = useBegins()
+  const incidents = useActiveIncidents()
   const rules = loaded.answer?.data.groups.flatMap((group) => group.rules) ?? []
-  const all = useMemo(() => rowsOf(rules, known.alerts, beganAt, isAcknowledged), [loaded.answer, known, beganAt])
+  const all = useMemo(() => rowsOf(rules, known.alerts, incidents, isAcknowledged), [loaded.answer, known, incidents])
   const firing = useMemo(() => all.filter(({ alert }) => alert.state === 'firing'), [all])
   return { loaded, rules, sources, known, reload, all, firing }
 }

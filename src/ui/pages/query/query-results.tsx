@@ -78,7 +78,7 @@ function Remarks({ answer: { expr, series, scalar, warnings, infos, isCut, endMs
           </Notice>
         ))}
       {isCut && <Cut expr={expr} timeMs={endMs} shown={series.length} />}
-      {isEmpty && <NoData expr={expr} timeMs={endMs} />}
+      {isEmpty && <NoData gaps={gapsIn(answer.warnings)} expr={expr} timeMs={endMs} />}
     </>
   )
 }
@@ -93,8 +93,8 @@ function Cut({ expr, timeMs, shown }: { expr: string; timeMs: number; shown: num
   )
 }
 
-function NoData({ expr, timeMs }: { expr: string; timeMs: number }) {
-  const explain = async (signal: AbortSignal) => (await import('../../queries/why-empty.ts')).whyEmpty(expr, timeMs, signal)
+function NoData({ expr, timeMs, gaps }: { expr: string; timeMs: number; gaps: readonly string[] }) {
+  const explain = async (signal: AbortSignal) => (await import('../../queries/why-empty.ts')).whyEmpty(expr, timeMs, gaps, signal)
   const reason = useLoad(`${timeMs} ${expr}`, explain).answer
   return (
     <Empty icon={SearchX} title="No data">

@@ -1,7 +1,7 @@
 // Says which selectors of a rule find nothing, and why.
 import type { EmptySelectorData } from '../../../../protocols/http/prometheus-responses.ts'
 import { Notice } from '../../design/notice.tsx'
-import { clockText } from '../../text.ts'
+import { diagnosisText } from '../../queries/why-empty.ts'
 
 export function hasVanished({ emptySelectors = [] }: Readonly<{ emptySelectors?: readonly EmptySelectorData[] }>): boolean {
   return emptySelectors.some(({ vanished }) => vanished !== undefined)
@@ -9,7 +9,7 @@ export function hasVanished({ emptySelectors = [] }: Readonly<{ emptySelectors?:
 
 export function EmptySelectors({ of }: { of: readonly EmptySelectorData[] }) {
   return of.map(({ selector, message, lastSample, vanished }) => {
-    const text = lastSample === undefined ? message : `${message} The last matching sample was at ${clockText(lastSample)}.`
+    const text = diagnosisText(message, lastSample)
     return vanished === undefined ? (
       <p key={selector} class="hint name">
         {text}

@@ -3,7 +3,6 @@ import { Pencil, X } from 'lucide'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { messageOf } from '../../server/api.ts'
 import { sendChange } from '../../server/changes.ts'
-import type { DecisionResponse, DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
 import type { SentAlert } from '../../alerts/alerts-of-alertmanager.ts'
 import { caller } from '../../server/caller.ts'
 import { nowMs } from '../../server/clock.ts'
@@ -15,9 +14,10 @@ import { Label, Labels } from '../../design/labels.tsx'
 import { Notice, Problem } from '../../design/notice.tsx'
 import { remember, remembered } from '../../browser/remembered.ts'
 import { rankOf } from '../../alerts/severity.ts'
-import { clockText, durationText, readDuration, timeText, type LabelSet } from '../../text.ts'
+import { durationText, readDuration, timeText, type LabelSet } from '../../text.ts'
+import { pastNotifications } from './past-notifications.ts'
 import { silenceTimes, timeFieldsOf, type TimeFields } from './silence-times.ts'
-import { useApiState } from '../../server/load.ts'
+import { useApiState, useLoadState } from '../../server/load.ts'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
 import { Segments } from '../../design/choices.tsx'
 import { DialogActions } from '../../design/dialog.tsx'
@@ -229,12 +229,12 @@ function useMatches(text: string) {
     const timer = window.setTimeout(() => setSettled(text), 250)
     return () => window.clearTimeout(timer)
   }, [text])
-  const filter = settled === text ? (readMatchers(text) ?? []).map(matcherText) : []
+  const matchers = settled === text ? (readMatchers(text) ?? []) : []
+  const filter = matchers.map(matcherText)
   const pathOf = (path: string): string => (filter.length === 0 ? '' : alertmanagerPath(path))
   const alerts = useApiState<readonly SentAlert[]>(pathOf('api/v2/alerts'), { filter }, 10_000)
-  const decided = useApiState<DecisionsResponse>(pathOf('api/promhive/decisions'), { filter })
-  const notifications = messagesOf(decided.answer?.data.groups.flatMap(({ decisions }) => decisions) ?? [])
-  return { found: alerts.answer?.data ?? null, notifications, sources: [alerts, decided] }
+  const sent = useLoadState(filter.join() || null, (signal) => pastNotifications(matchers, signal))
+  return { found: alerts.answer?.data ?? null, notifications: sent.answer ?? '', sources: [alerts, sent] }
 }
 
 const listedMax = 5
@@ -257,20 +257,7 @@ function Matches({ found, notifications, sources }: ReturnType<typeof useMatches
         </p>
       ))}
       {found !== null && found.length > listedMax && <p class="hint">and {found.length - listedMax} more</p>}
-      {notifications.length > 0 && (
-        <p class="hint">
-          {notifications.length === 1 ? 'One notification was' : `${notifications.length} notifications were`} sent for such alerts in the
-          last week, the last at {clockText(notifications[0]!.at)}.
-        </p>
-      )}
+      {notifications !== '' && <p class="hint">{notifications}</p>}
     </div>
   )
 }
-
-const weekMs = 7 * 86_400_000
-
-/** The notifications of the last week, from newest to oldest. */
-const messagesOf = (decisions: readonly DecisionResponse[]): readonly DecisionResponse[] =>
-  decisions
-    .filter(({ decision, at }) => decision === 'sent' && nowMs() - Date.parse(at) < weekMs)
-    .sort((a, b) => Date.parse(b.at) - Date.parse(a.at))

@@ -1,8 +1,8 @@
 // Finds restarts, deployments, new configurations and failed scrapes in the raw samples of targets, so their times are exact.
-import type { Point } from '../graphs/columns.ts'
-import { largest } from '../graphs/extremes.ts'
-import type { LabelSet } from '../text.ts'
-import type { Range } from './incident-text.ts'
+// Pages show all of them, and the server keeps the deployments with their incidents.
+import type { LabelMap as LabelSet, WireSample as Point } from './prometheus-responses.ts'
+
+type Range = Readonly<{ startMs: number; endMs: number }>
 
 export type RawSeries = Readonly<{ metric: LabelSet; values?: readonly Point[] }>
 
@@ -17,17 +17,36 @@ export type NearbyEvent = Readonly<{
   link?: string
 }>
 
-const startMetric = 'process_start_time_seconds'
+export const startMetric = 'process_start_time_seconds'
 const reloadMetric = 'prometheus_config_last_reload_success_timestamp_seconds'
 /** The values of these metrics are the times of events. */
 const timeMetrics = { node_boot_time_seconds: 'booted', [startMetric]: 'started', [reloadMetric]: 'read its configuration' }
-const versionMetrics = '.+_build_info'
+export const versionMetrics = '.+_build_info'
 export const eventMetrics = ['up', ...Object.keys(timeMetrics), versionMetrics].join('|')
 
 /** A start time is computed from the boot time, so it varies by a second. */
 const jitterMs = 2_000
 /** A program reads its configuration while it starts. */
 const startupMs = 60_000
+
+const minuteMs = 60_000
+const beforeMs = 30 * minuteMs
+const afterMs = 5 * minuteMs
+const firstPartMs = 60 * minuteMs
+
+/** The cause is often detected slightly later than the alert. */
+export const rangeBefore = (startMs: number): Range => ({ startMs: startMs - beforeMs, endMs: startMs + minuteMs })
+
+/** The whole incident with the time around it; of a long one, only its beginning and its end. */
+export function rangesAround({ startMs, endMs }: Readonly<{ startMs: number; endMs: number | null }>): Range[] {
+  const first = { startMs: startMs - beforeMs, endMs: startMs + firstPartMs }
+  if (endMs === null) return [first]
+  const last = { startMs: endMs - beforeMs, endMs: endMs + afterMs }
+  return last.startMs <= first.endMs ? [{ ...first, endMs: last.endMs }] : [first, last]
+}
+
+type Described = Pick<NearbyEvent, 'atMs' | 'text'>
+export const isSameEvent = (a: Described, b: Described): boolean => a.text === b.text && Math.abs(a.atMs - b.atMs) <= jitterMs
 
 /** A query, for the end of the range, of the targets that may have events. */
 export function changedTargetsQuery({ startMs, endMs }: Range): string {
@@ -137,7 +156,8 @@ function versionChanges(target: Target, all: readonly Target[]): Readonly<{ afte
 /** A new pod has a new address. It replaces a target of its job that was there earlier, and is gone now. */
 function replacedVersion({ labels, versions }: Target, metric: string, all: readonly Target[]): Version | undefined {
   const own = versions.get(metric)!
-  const lastScrapeMs = ({ series }: Target): number => 1000 * largest(series.map(({ values }) => values?.at(-1)?.[0] ?? 0))
+  const lastScrapeMs = ({ series }: Target): number =>
+    series.reduce((last, { values }) => Math.max(last, 1000 * (values?.at(-1)?.[0] ?? 0)), 0)
   const replaced = all.find((other) => {
     const firstMs = other.versions.get(metric)?.[0]?.atMs ?? Infinity
     const isSameJob = ['job', 'namespace', 'cluster'].every((name) => other.labels[name] === labels[name])

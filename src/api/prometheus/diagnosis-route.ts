@@ -1,0 +1,35 @@
+// Says why an expression has no result.
+import { diagnosisPath, type QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { expansionBytes } from '../../base/memory/regex-size.ts'
+import type { Scope } from '../../model/scope.ts'
+import { success } from '../edge/envelope.ts'
+import type { Route } from '../edge/routes.ts'
+import { invalidParameter, timeOr } from './parameters.ts'
+import { originOf, type EdgeOf, type RequestOrigin } from './prometheus-edge.ts'
+
+/** The backend applies the scope. */
+export type DiagnosisRequest = Readonly<{ query: string; timeMs: number; scope: Scope | null; origin: RequestOrigin }>
+export type DiagnosisBackend = (request: DiagnosisRequest, signal: Cancellation) => Promise<QueryDiagnosis | null>
+
+/** The main thread parses the expression, and prints it once for each part. */
+const queryLengthMax = 16_384
+
+export function diagnosisRoute(edge: EdgeOf<Readonly<{ diagnose: DiagnosisBackend }>>): Route {
+  return {
+    methods: ['GET', 'POST'],
+    path: diagnosisPath,
+    readsOnly: true,
+    right: 'read',
+    forTenants: true,
+    api: true,
+    serverOnly: true,
+    async handler(request) {
+      const { form, scope, memory, cancellation } = request
+      const [query, timeMs] = [form.first('query'), timeOr(form, 'time', edge.clock.nowMs())]
+      if (query.length > queryLengthMax) throw invalidParameter('query', `is longer than ${queryLengthMax} characters`)
+      memory.reserve(expansionBytes(query))
+      return success(await edge.backend.diagnose({ query, timeMs, scope, origin: originOf(edge, request) }, cancellation))
+    },
+  }
+}

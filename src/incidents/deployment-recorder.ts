@@ -1,0 +1,113 @@
+// Copies deployments from samples into the incidents around them, because samples expire long before incidents do.
+//
+// It works by hours rather than by incidents, so a thousand alerts cost no more reads than one. Nothing says which hours are done: after a
+// start, all hours with incidents are examined again, a few in each round. That also covers downtimes and incidents of older releases.
+import type { RecordedDeployment } from '../../protocols/bus/incident-records.ts'
+import { isRelated, isSameEvent, rangesAround } from '../../protocols/http/target-events.ts'
+import { messageOf } from '../base/errors.ts'
+import { takeSlices } from '../base/slices.ts'
+import type { Steps } from '../base/steps.ts'
+import { labelsToObject, labelValue, type Labels } from '../model/labels.ts'
+import { amend } from './facts.ts'
+import { findDeployments, type DeploymentSource } from './find-deployments.ts'
+import { labelsOf, type IndexEntry } from './incident-index.ts'
+import type { IncidentStore } from './store.ts'
+
+const hourMs = 3_600_000
+/** A deployment shows only with samples from before and after it: the old pod may stay for some minutes. */
+const marginMs = 15 * 60_000
+const hoursPerRound = 4
+/** Of each hour, this many incidents decide which targets of a large job are examined. */
+const preferredMax = 100
+
+export class DeploymentRecorder {
+  readonly #store: IncidentStore
+  readonly #tenantLabel: () => string
+  /** The hours since the epoch that have yet to be examined, with the number of failed attempts. */
+  readonly #dueHours = new Map<number, number>()
+  #lastRoundMs = -Infinity
+  #round: Promise<void> | null = null
+  #isClosed = false
+
+  constructor(store: IncidentStore, tenantLabel: () => string) {
+    this.#store = store
+    this.#tenantLabel = tenantLabel
+  }
+
+  /** Runs a round, or joins the running one. Never rejects. The store must have been loaded. */
+  update(source: DeploymentSource): Promise<void> {
+    return (this.#round ??= this.#runRound(source).finally(() => (this.#round = null)))
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  async #runRound(source: DeploymentSource): Promise<void> {
+    const { clock, logger } = this.#store.options
+    const nowMs = clock.nowMs()
+    await this.#inSlices(this.#addDueHours(Math.min(this.#lastRoundMs, nowMs), nowMs))
+    this.#lastRoundMs = nowMs
+    const due = [...this.#dueHours].sort(([a, aFailures], [b, bFailures]) => aFailures - bFailures || b - a)
+    for (const [hour, failures] of due.slice(0, hoursPerRound)) {
+      try {
+        await this.#examine(source, hour * hourMs, nowMs)
+        this.#dueHours.delete(hour)
+      } catch (thrown) {
+        this.#dueHours.set(hour, failures + 1)
+        if (failures === 1) logger.warn({ err: messageOf(thrown) }, 'Cannot read the deployments around incidents. Retrying')
+      }
+    }
+  }
+
+  *#addDueHours(sinceMs: number, nowMs: number): Steps {
+    for (const [i, entry] of this.#firedSince(sinceMs - hourMs).entries()) {
+      if (i % 1_024 === 0) yield
+      for (const { startMs, endMs } of rangesAround(entry)) {
+        if (Math.max(endMs, entry.firedMs!) + marginMs < sinceMs) continue
+        const first = Math.floor(Math.max(startMs, this.#store.keptSinceMs) / hourMs)
+        for (let hour = first; hour * hourMs <= Math.min(endMs, nowMs); hour++) this.#dueHours.set(hour, this.#dueHours.get(hour) ?? 0)
+      }
+    }
+  }
+
+  /** The incidents that have fired, and had not ended before this time. */
+  #firedSince(sinceMs: number): IndexEntry[] {
+    return this.#store.index.entries().filter(({ firedMs, endMs }) => firedMs !== null && (endMs ?? Infinity) >= sinceMs)
+  }
+
+  async #examine(source: DeploymentSource, startMs: number, nowMs: number): Promise<void> {
+    if (this.#isClosed || startMs > nowMs) return
+    const endMs = startMs + hourMs
+    const entries = this.#firedSince(startMs - marginMs).filter((entry) => entry.startMs < endMs + hourMs)
+    const alerts = entries.slice(0, preferredMax).map(({ series }) => labelsToObject(labelsOf(series)))
+    // An alert without an instance, such as a watchdog, would prefer all targets
+    const isPreferred = (labels: Labels): boolean => {
+      const target = labelsToObject(labels)
+      return alerts.some((alert) => ('instance' in alert || 'pod' in alert) && isRelated(target, alert))
+    }
+    const range = { startMs: startMs - marginMs, endMs: Math.min(endMs + marginMs, nowMs) }
+    const found = await findDeployments(source, { ...range, tenantLabel: this.#tenantLabel(), isPreferred })
+    const inHour = found.filter(({ atMs }) => atMs >= startMs && atMs < endMs)
+    if (inHour.length > 0) await this.#inSlices(this.#record(entries, inHour))
+  }
+
+  *#record(entries: readonly IndexEntry[], found: readonly RecordedDeployment[]): Steps {
+    for (const entry of entries) {
+      yield
+      const [ranges, { tenant }] = [rangesAround(entry), entry.traits]
+      const around = found
+        .filter(({ atMs }) => ranges.some(({ startMs, endMs }) => atMs >= startMs && atMs <= endMs))
+        .filter(({ labels }) => tenant === '' || labelValue(labels, this.#tenantLabel()) === tenant)
+      if (around.length === 0) continue
+      amend(this.#store, entry, ({ deployments: known = [] }) => {
+        const deployments = around.filter((one) => !known.some((other) => isSameEvent(one, other)))
+        return deployments.length === 0 ? null : { deployments }
+      })
+    }
+  }
+
+  async #inSlices(steps: Steps): Promise<void> {
+    if (!this.#isClosed) await takeSlices(steps, this.#store.options.clock, () => !this.#isClosed)
+  }
+}

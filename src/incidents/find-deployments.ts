@@ -1,0 +1,71 @@
+// Finds the deployments in a time range. The index says which jobs had several versions, so usually no samples are read.
+import type { RecordedDeployment } from '../../protocols/bus/incident-records.ts'
+import { startMetric, targetEvents, versionMetrics, type RawSeries } from '../../protocols/http/target-events.ts'
+import { compareLabels, labelPairs, labelsFrom, labelsKey, labelsToObject, labelValue, metricName, metricNameLabel, type Labels } from '../model/labels.ts' // prettier-ignore
+import { equals, type Matcher } from '../model/matcher.ts'
+import { matcherOfValues } from '../model/scope.ts'
+import type { SeriesReads } from '../rules/selectors/stored-series.ts'
+import type { SampleSource } from './from-samples.ts'
+import { shortened } from './incident.ts'
+
+export type DeploymentSource = Pick<SeriesReads, 'series' | 'latest'> & Pick<SampleSource, 'select'>
+export type DeploymentSearch = Readonly<{
+  startMs: number
+  endMs: number
+  /** '' without tenants. A tenant's pod never replaces that of another. */
+  tenantLabel: string
+  /** The targets that are examined first, if a job has too many. */
+  isPreferred: (labels: Labels) => boolean
+}>
+
+const lookbackMs = 5 * 60_000
+/** Limits the old and the new targets of a job whose samples are read. */
+const targetsMax = 12
+const textCharactersMax = 500
+/** These describe the build, and would only take space in the record. */
+const buildLabels = new Set(['version', 'revision', 'branch', 'goversion', 'goos', 'goarch', 'tags'])
+
+const versions: readonly Matcher[] = [
+  { name: metricNameLabel, kind: '=~', value: versionMetrics },
+  { name: 'version', kind: '!=', value: '' },
+]
+
+const instanceOf = (labels: Labels): string => labelValue(labels, 'instance')
+const hasSeveralVersions = (series: readonly Labels[]): boolean => new Set(series.map((one) => labelValue(one, 'version'))).size > 1
+
+export async function findDeployments(source: DeploymentSource, search: DeploymentSearch): Promise<RecordedDeployment[]> {
+  const { startMs, endMs, tenantLabel, isPreferred } = search
+  const names = ['job', 'namespace', 'cluster', ...(tenantLabel === '' ? [] : [tenantLabel])]
+  const all = await source.series({ matchers: [versions], startMs, endMs, limit: 0 })
+  const programs = Map.groupBy(all, (labels) => labelsKey([metricName(labels), ...names.map((name) => labelValue(labels, name))]))
+  const found: RecordedDeployment[][] = []
+  for (const series of programs.values().filter(hasSeveralVersions)) {
+    const first = series.sort(compareLabels)[0]!
+    const ofJob = names.map((name) => equals(name, labelValue(first, name)))
+    const instancesAbsentAt = async (timeMs: number): Promise<string[]> => {
+      const matchers = [[equals(metricNameLabel, metricName(first)), ...ofJob]]
+      const latest = await source.latest({ matchers, startMs: timeMs - lookbackMs, endMs: timeMs, limit: 0 })
+      const present = new Set(latest.map(({ labels }) => labelsKey(labels)))
+      const absent = series.filter((labels) => !present.has(labelsKey(labels)))
+      return [...new Set([...absent.filter(isPreferred), ...absent].map(instanceOf))].slice(0, targetsMax)
+    }
+    const instances = [...(await instancesAbsentAt(startMs)), ...(await instancesAbsentAt(endMs))]
+    if (instances.length === 0) continue
+    const metrics = matcherOfValues(metricNameLabel, ['up', startMetric, metricName(first)])
+    const samples = await source.select([metrics, ...ofJob, matcherOfValues('instance', instances)], startMs, endMs)
+    const events = targetEvents(samples.map(rawSeries), search).filter(({ kind }) => kind === 'deployed')
+    found.push(
+      events.map(({ atMs, text, labels: { instance = '' } }) => {
+        const pairs = [...labelPairs(series.find((one) => instanceOf(one) === instance)!)].filter(([name]) => !buildLabels.has(name))
+        return { atMs: Math.round(atMs), text: shortened(text, textCharactersMax), labels: labelsFrom(pairs) }
+      }),
+    )
+  }
+  return found.flat()
+}
+
+/** Without staleness markers, like the result of a query. */
+function rawSeries({ labels, times, values }: Awaited<ReturnType<SampleSource['select']>>[number]): RawSeries {
+  const points = Array.from(times, (ms, i) => [ms / 1000, String(values[i])] as const)
+  return { metric: labelsToObject(labels), values: points.filter(([, text]) => text !== 'NaN') }
+}

@@ -1,0 +1,38 @@
+// Connects the diagnosis of empty results to the storage. Its queries are those of a client, with the same limits and scope.
+import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
+import type { DiagnosisRequest } from '../../api/prometheus/diagnosis-route.ts'
+import { decodeSeries } from '../../backtest/source.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { releasePages } from '../../base/memory/shared-pages.ts'
+import { withoutExternalLabels } from '../../promql/external-labels.ts'
+import { EmptyResult } from '../../query/empty-result.ts'
+import { withScope } from '../../query/scoped-queryable.ts'
+import { selectorReads } from '../../query/selector-reads.ts'
+import { shardsQueryable } from '../../query/shards-queryable.ts'
+import { readExpression } from '../../rules/expression.ts'
+import { StoredSeries } from '../../rules/selectors/stored-series.ts'
+import { readBackends, type ReadDependencies } from './read-backend.ts'
+
+const defaults = { timeoutMs: null, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
+
+export function diagnoseQuery(deps: ReadDependencies, request: DiagnosisRequest, signal: Cancellation): Promise<QueryDiagnosis | null> {
+  const { flags, promql } = deps.settings
+  const { timeMs, origin } = request
+  const scope = request.scope?.matchers
+  const { queries } = readBackends(deps)
+  const reads = selectorReads(withScope(shardsQueryable(deps.storage()), scope), signal)
+  const options = { nowMs: deps.clock.nowMs(), lookbackMs: queries.lookbackMs, owner: [], nativeAsClassic: promql.nativeAsClassic }
+  const { externalLabels } = deps.loaded().config.global
+  return new EmptyResult({
+    timeMs,
+    stored: new StoredSeries(reads, options),
+    asStored: (selector) => (flags['query.external-labels'] ? withoutExternalLabels(selector, externalLabels) : selector),
+    async valueOf(query) {
+      const input = { ...defaults, query, timeMs, origin, limit: 1, partialResponse: false, ...(scope && { scope }) }
+      const { data } = await queries.query(input, signal)
+      const text = Buffer.concat(data).toString()
+      releasePages(data)
+      return decodeSeries(JSON.parse(text))[0]?.values[0]
+    },
+  }).explain(readExpression(request.query, promql).expr)
+}

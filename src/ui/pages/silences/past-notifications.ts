@@ -1,0 +1,33 @@
+// Says how much a silence would have suppressed in the last week.
+import type { DecisionsResponse } from '../../../../protocols/http/decision-responses.ts'
+import type { NotificationCount } from '../../../../protocols/http/incidents.ts'
+import { matcherText, selectorText, type Matcher } from '../../alerts/matchers.ts'
+import { largest } from '../../graphs/extremes.ts'
+import { incidentsApi } from '../../incidents/incident-text.ts'
+import { serves } from '../../navigation/address.ts'
+import { callApi } from '../../server/api.ts'
+import { nowMs } from '../../server/clock.ts'
+import { clockText, countText } from '../../text.ts'
+
+const weekMs = 7 * 86_400_000
+
+/** '' if nothing was sent. */
+export const pastNotifications = (matchers: readonly Matcher[], signal: AbortSignal): Promise<string> =>
+  serves === 'alertmanager' ? lastNotification(matchers.map(matcherText), signal) : recordedNotifications(matchers, signal)
+
+async function recordedNotifications(matchers: readonly Matcher[], signal: AbortSignal): Promise<string> {
+  const filter = { 'match[]': selectorText(matchers), start: String((nowMs() - weekMs) / 1000) }
+  const { data, warnings } = await callApi<NotificationCount>(`${incidentsApi}/notifications`, filter, signal)
+  if (data.lastMs === null) return ''
+  const bound = data.isComplete && warnings.length === 0 ? '' : 'At least '
+  const counted = data.count === 1 ? '1 notification was' : `${countText(data.count)} notifications were`
+  return `${bound}${counted} sent for such alerts in the last week, the last at ${clockText(data.lastMs)}.`
+}
+
+/** For the pages of an Alertmanager, which may have no record. It keeps too few decisions to count them. */
+async function lastNotification(filter: readonly string[], signal: AbortSignal): Promise<string> {
+  const { data } = await callApi<DecisionsResponse>('api/promhive/decisions', { filter }, signal)
+  const sent = data.groups.flatMap(({ decisions }) => decisions).filter(({ decision }) => decision === 'sent')
+  const lastMs = largest(sent.map(({ at, lastAt = at }) => Date.parse(lastAt)))
+  return sent.length === 0 ? '' : `The last notification for such alerts was sent at ${clockText(lastMs)}.`
+}

@@ -1,0 +1,23 @@
+// The restarts and new versions that graphs mark.
+import { expect, it } from 'vitest'
+import { targetMarks } from '../../../../src/ui/dashboard/find-marks.ts'
+
+/** A step every 100 s from 100 s; `_` stands for no value. */
+const series = (values, labels = {}) => ({
+  metric: { job: 'shop', ...labels },
+  values: values.split(' ').flatMap((value, i) => (value === '_' ? [] : [[100 * (i + 1), value]])),
+})
+
+// prettier-ignore
+it.each([
+  ['a restart', '5 150 150', { a: '1 1 1' }, ['150 shop started']],
+  ['a deployment and its rollback', '5 150 250', { a: '1 0 1', b: '_ 1 0' }, ['150 shop: version b', '250 shop: version a']],
+  ['both within one step', '5 150 150', { a: '1 1 1', b: '_ 0 _' }, ['150 shop: version b', '150 shop: version a']],
+  ['a deployment after an outage', '5 5 _ 350', { a: '1 0 _ _', b: '_ _ _ 1' }, ['350 shop: version b']],
+  ['a deployment without a start time', '_', { a: '1 0', b: '_ 1' }, ['200 shop: version b']],
+  ['nothing for an outage', '5 5 _ 5', { a: '1 0 _ 1' }, []],
+  ['nothing for two versions at once', '_', { a: '_ 1 1', b: '_ 1 1' }, []],
+])('marks %s', (_, starts, versions, expected) => {
+  const marks = targetMarks([series(starts)], Object.entries(versions).map(([version, values]) => series(values, { version })))
+  expect(marks.filter(({ fromMs }) => fromMs > 5_000).map(({ fromMs, text }) => `${fromMs / 1000} ${text}`)).toEqual(expected)
+})
