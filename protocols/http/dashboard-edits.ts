@@ -8,6 +8,10 @@ export const legendModes = ['hidden', 'list', 'table'] as const
 /** What gets the colour of a value in a stat or a table. */
 export const colorings = ['none', 'text', 'background'] as const
 
+/** The kinds of variables that can be edited. */
+export const variableTypes = ['query', 'custom', 'interval', 'text'] as const
+export type VariableType = (typeof variableTypes)[number]
+
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined }
 
 /** Kinds, units, reducers and colours have Grafana's names. Null lets the values decide. */
@@ -38,17 +42,32 @@ export type PanelChange = Optional<{
   isMerged: boolean
 }>
 
+/** The folder '' is that of the file. `time` is the range with which the dashboard opens, such as `now-6h` to `now`. */
+export type DashboardSettings = Optional<{
+  title: string
+  uid: string
+  tags: readonly string[]
+  folder: string
+  time: Readonly<{ from: string; to: string }>
+}>
+
+/** A copy of a panel for each value of a variable; '' for a single panel. The direction is `h` or `v`. */
+export type RepeatChange = Optional<{ variable: string; direction: string; maxPerRow: number }>
+
 /** The rows of DashboardData count from 1; 0 is above the first. */
 export type RowPlace = Readonly<{ row: number; place: Place }>
 
 /** `path` is that of a panel in DashboardData. Members that are missing stay as they are. */
 export type DashboardEdit = Readonly<
-  | { kind: 'dashboard'; title?: string | undefined; uid?: string | undefined; tags?: readonly string[] | undefined }
+  | ({ kind: 'dashboard' } & DashboardSettings)
   /** Without `into`, the panel comes last. */
   | { kind: 'add'; title: string; type: string; unit: string; exprs: readonly string[]; into?: RowPlace | undefined }
   | ({ kind: 'panel'; path: string } & PanelChange)
   /** The colour '' restores the automatic one. */
   | { kind: 'seriesColor'; path: string; name: string; color: string }
+  /** Draws the series of the query with the letter `name` on an axis of their own. The unit '' is that of the panel. */
+  | { kind: 'rightAxis'; path: string; name: string; isOn: boolean; unit?: string | undefined }
+  | ({ kind: 'repeat'; path: string } & RepeatChange)
   /** `name` is that of a table's column before it is renamed. The title '' restores it. */
   | { kind: 'column'; path: string; name: string; title?: string | undefined; isHidden?: boolean | undefined }
   /** An index after the last query adds one. */
@@ -62,13 +81,13 @@ export type DashboardEdit = Readonly<
   | { kind: 'duplicate' | 'remove'; path: string }
   /** Adds an empty row at the end. */
   | { kind: 'addRow'; title: string }
-  | { kind: 'row'; row: number; title?: string | undefined; isCollapsed?: boolean | undefined }
+  | { kind: 'row'; row: number; title?: string | undefined; isCollapsed?: boolean | undefined; repeat?: string | undefined }
   /** Moves a row with its panels, past the row `to`. */
   | { kind: 'moveRow'; row: number; to: number }
   /** Panels that are kept join those above the row. */
   | { kind: 'removeRow'; row: number; keepsPanels: boolean }
-  /** Adds or changes a variable whose options come from a query such as `label_values(up, job)`. */
-  | { kind: 'variable'; name: string; query: string; isMulti: boolean }
+  /** Adds or changes a variable. By its type, `query` is such as `label_values(up, job)` (the default), a list such as `1m,5m`, or a text. */
+  | { kind: 'variable'; name: string; type?: VariableType | undefined; query: string; isMulti: boolean }
   | { kind: 'removeVariable'; name: string }
 >
 

@@ -46,7 +46,7 @@ function dashboardIn(value: unknown): Json | null {
   if (Object.keys(recordOf(outer['spec'])).length > 0) {
     const spec = recordOf(outer['spec'])
     const uid = textOf(recordOf(outer['metadata'])['name'])
-    return dashboardIn({ uid, ...spec })
+    return dashboardIn({ uid, folderTitle: recordOf(recordOf(outer['metadata'])['annotations'])['grafana_folder'], ...spec })
   }
   if ('elements' in outer && 'layout' in outer) return classicForm(outer)
   return Array.isArray(outer['panels']) || Array.isArray(outer['rows']) ? outer : null

@@ -274,7 +274,12 @@ export class DashboardLibrary {
         // lets other work run while hundreds of dashboards are read for the first time
         await this.#clock.sleep(0)
         const { listed, metrics } = entryOf(document, path, folder ?? path.split('/').slice(0, -1).join('/'), readOnly)
-        const address = owned && { uid: tenantUid(owned.uid, owned.tenant), tenant: owned.tenant }
+        // A tenant's folders are below its name, so that its dashboards cannot pass for those of others
+        const address = owned && {
+          uid: tenantUid(owned.uid, owned.tenant),
+          tenant: owned.tenant,
+          folder: listed.folder === owned.tenant ? owned.tenant : `${owned.tenant}/${listed.folder}`,
+        }
         entries.push({ listed: { ...listed, ...address }, metrics, at, needs: [] })
       }
       return { ...file, stamp, problem: '', entries, source }
@@ -315,7 +320,7 @@ function entryOf(document: Document, path: string, pathFolder: string, readOnly:
   const uid =
     textOf(document.dashboard['uid']) ||
     [path.replace(/\.[a-z]+$/i, ''), document.name.replace(/\.json$/i, '')].filter((part) => part !== '').join('/')
-  const folder = document.folder || pathFolder
+  const folder = document.folder || textOf(document.dashboard['folderTitle']) || pathFolder
   const { title, tags, panels } = dashboardOf(document.dashboard, { uid, folder, isOwn, readOnly })
   const shown = panels.filter(({ kind }) => kind !== 'row')
   const listed = {

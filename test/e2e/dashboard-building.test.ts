@@ -280,4 +280,47 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
     const response = await fetch(`${server.url}/api/promhive/dashboard/draft`, { method: 'POST', headers, body })
     expect([response.status, await response.text()]).toEqual([400, expect.stringContaining(reason)])
   })
+
+  it('sets variables, a second axis, repeats, the folder and the time range', async () => {
+    await page.setViewportSize({ width: 1440, height: 900 })
+    await page.goto(`${server.url}/dashboards`)
+    await button('Import').click()
+    const targets = [
+      { refId: 'A', expr: 'queue_bytes{queue="$queue"}' },
+      { refId: 'B', expr: 'sum(rate(http_requests_total[$window]))' },
+    ]
+    const file = { uid: 'queues', title: 'Queues', panels: [{ type: 'timeseries', title: '$queue $window $note', targets }] }
+    await page.getByLabel('JSON, as Grafana exports it').fill(JSON.stringify(file))
+    await button('Import', page.getByRole('dialog')).click()
+    await button('Edit').click()
+    await button('Settings').click()
+    await page.getByLabel('Folder', { exact: true }).fill('Team shop')
+    await select('Opens with', 'Last 15 minutes')
+    for (const [kind, name, content] of [
+      ['Custom list', 'queue', 'mail, orders'],
+      ['Interval', 'window', '5m, 1h'],
+      ['Text', 'note', 'today'],
+    ]) {
+      await select('Kind', kind)
+      await group('New variable').getByLabel('Name').fill(name)
+      await group('New variable').getByRole('textbox').fill(content)
+      await button('Add the variable').click()
+      await group(`Variable $${name}`).waitFor()
+    }
+    await screenshot(page, 'building-variables')
+    await page.locator('[data-panel]').getByRole('button', { name: /^Edit/ }).click()
+    await unfold('Right axis')
+    await page.getByLabel('Draw query A on the right axis').check()
+    await page.getByLabel('Unit of A').selectOption('bytes')
+    await unfold('Repeat')
+    await select('Repeat for', '$queue')
+    await select('Per line', '2')
+    await screenshot(page, 'building-axis')
+    const { time, panels } = await saved()
+    expect(time).toEqual({ from: 'now-15m', to: 'now' })
+    expect(panels[0].fieldConfig.overrides[0].properties.map(({ value }) => value)).toEqual(['right', 'bytes'])
+    await eventually(() => page.locator('[data-panel] h3').allTextContents()).toEqual(['mail 5m today', 'orders 5m today'])
+    await page.goto(`${server.url}/dashboards`)
+    await page.locator('section', { hasText: 'Team shop' }).getByRole('link', { name: 'Queues' }).waitFor()
+  })
 })

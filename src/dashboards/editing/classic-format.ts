@@ -1,4 +1,5 @@
 // Edits Grafana's classic format. Its oldest variant, with `rows`, has no positions, and is converted when an edit needs them.
+import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
 import { bottomOf, compacted, freePlace, inserted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import { pathOf } from '../panel-paths.ts'
@@ -41,6 +42,10 @@ export class ClassicFormat implements Format {
     this.#root['uid'] = uid
     // Grafana would take the number in its database for that of the original
     if (typeof this.#root['id'] === 'number') this.#root['id'] = null
+  }
+
+  time(): Mutable {
+    return objectAt(this.#root, 'time')
   }
 
   panel(path: string): EditablePanel {
@@ -99,6 +104,14 @@ export class ClassicFormat implements Format {
     return target.list === outer ? `panels/${at}` : `panels/${outer.indexOf(target.row)}/panels/${at}`
   }
 
+  repeat(path: string, { variable, direction, maxPerRow }: RepeatChange): void {
+    const { panel } = this.#locate(path)
+    if (variable === '') return void Object.assign(panel, { repeat: undefined, repeatDirection: undefined, maxPerRow: undefined })
+    panel['repeat'] = variable ?? panel['repeat']
+    panel['repeatDirection'] = direction ?? panel['repeatDirection'] ?? 'h'
+    panel['maxPerRow'] = maxPerRow ?? panel['maxPerRow']
+  }
+
   addRow(title: string): void {
     this.#convertRows()
     const list = listAt(this.#root, 'panels')
@@ -121,6 +134,11 @@ export class ClassicFormat implements Format {
     this.#stack(sections)
   }
 
+  repeatRow(row: number, variable: string): void {
+    const json = this.#oldRow(row) ?? this.#titled(row).json
+    json['repeat'] = variable || undefined
+  }
+
   moveRow(row: number, to: number): void {
     this.#titled(to)
     const { sections, section } = this.#titled(row)
@@ -140,12 +158,13 @@ export class ClassicFormat implements Format {
     this.#stack(sections.toSpliced(row, 1))
   }
 
-  setVariable(name: string, query: string): Mutable {
+  setVariable(name: string, type: VariableType, query: string): Mutable {
     const list = listAt(objectAt(this.#root, 'templating'), 'list')
     let variable = list.map(mutable).find((one) => one['name'] === name)
-    if (variable === undefined) list.push((variable = { name, type: 'query', datasource: this.#datasource(), refresh: 2, sort: 1 }))
-    variable['type'] = 'query'
-    if (typeof variable['query'] === 'object') objectAt(variable, 'query')['query'] = query
+    const ofQuery = type === 'query' && { datasource: this.#datasource(), refresh: 2, sort: 1 }
+    if (variable === undefined) list.push((variable = { name, type, ...ofQuery }))
+    variable['type'] = type === 'text' ? 'textbox' : type
+    if (type === 'query' && typeof variable['query'] === 'object') objectAt(variable, 'query')['query'] = query
     else variable['query'] = query
     if ('definition' in variable) variable['definition'] = query
     return variable

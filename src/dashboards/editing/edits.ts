@@ -1,5 +1,5 @@
 // Applies edits to the text of a dashboard, so that only the lines of the changed values differ.
-import type { DashboardEdit, DraftRequest, EditedPanel } from '../../../protocols/http/dashboard-edits.ts'
+import type { DashboardEdit, DashboardSettings, DraftRequest, EditedPanel } from '../../../protocols/http/dashboard-edits.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { documentsOf, withoutBom } from '../documents.ts'
@@ -7,7 +7,7 @@ import { recordOf, textOf, type Json } from '../json.ts'
 import { ClassicFormat } from './classic-format.ts'
 import { cannotEdit, mutable, objectAt, type EditablePanel, type Format, type Mutable } from './format.ts'
 import { checkDepth, patched } from './json-patch.ts'
-import { setColumn, setSeriesColor } from './overrides.ts'
+import { setColumn, setRightAxis, setSeriesColor } from './overrides.ts'
 import { queryFormats, setExpression } from './panel-kinds.ts'
 import { changePanel } from './panel-settings.ts'
 import { ResourceFormat } from './resource-format.ts'
@@ -55,13 +55,11 @@ function fileOf(json: Mutable, resource: Mutable = {}): File {
 }
 
 /** Returns the path of the panel that the edit has added or moved, or '' if paths have changed. */
-function apply({ root, format, metadata }: File, edit: DashboardEdit): string | undefined {
+function apply(file: File, edit: DashboardEdit): string | undefined {
+  const { format } = file
   switch (edit.kind) {
     case 'dashboard':
-      if (edit.title !== undefined) root['title'] = edit.title
-      if (edit.tags !== undefined) root['tags'] = edit.tags
-      if (edit.uid !== undefined && metadata !== null) metadata['name'] = edit.uid
-      if (edit.uid !== undefined && (metadata === null || 'uid' in root)) format.setUid(edit.uid)
+      changeDashboard(file, edit)
       return undefined
     case 'add': {
       const path = format.add()
@@ -75,6 +73,12 @@ function apply({ root, format, metadata }: File, edit: DashboardEdit): string | 
       return undefined
     case 'seriesColor':
       setSeriesColor(format.panel(edit.path), edit.name, edit.color)
+      return undefined
+    case 'rightAxis':
+      setRightAxis(format.panel(edit.path), edit)
+      return undefined
+    case 'repeat':
+      format.repeat(edit.path, edit)
       return undefined
     case 'column':
       setColumn(format.panel(edit.path), edit)
@@ -108,6 +112,7 @@ function apply({ root, format, metadata }: File, edit: DashboardEdit): string | 
       return ''
     case 'row':
       if (edit.title !== undefined) format.renameRow(edit.row, edit.title)
+      if (edit.repeat !== undefined) format.repeatRow(edit.row, edit.repeat)
       if (edit.isCollapsed !== undefined) format.collapseRow(edit.row, edit.isCollapsed)
       return ''
     case 'moveRow':
@@ -116,17 +121,39 @@ function apply({ root, format, metadata }: File, edit: DashboardEdit): string | 
     case 'removeRow':
       format.removeRow(edit.row, edit.keepsPanels)
       return ''
-    case 'variable': {
-      if (!/^[a-zA-Z]\w*$/.test(edit.name))
-        throw cannotEdit('the name of a variable must begin with a letter, and have only letters, digits and "_"')
-      const variable = format.setVariable(edit.name, edit.query)
-      if ((variable['multi'] === true) !== edit.isMulti) Object.assign(variable, { multi: edit.isMulti, includeAll: edit.isMulti })
+    case 'variable':
+      setVariable(format, edit)
       return undefined
-    }
     case 'removeVariable':
       format.removeVariable(edit.name)
       return undefined
   }
+}
+
+function changeDashboard({ root, format, metadata }: File, { title, tags, uid, folder, time }: DashboardSettings): void {
+  if (title !== undefined) root['title'] = title
+  if (tags !== undefined) root['tags'] = tags
+  if (uid !== undefined && metadata !== null) metadata['name'] = uid
+  if (uid !== undefined && (metadata === null || 'uid' in root)) format.setUid(uid)
+  if (time !== undefined) Object.assign(format.time(), time)
+  if (folder === undefined) return
+  // The file is not moved, so the folder is undone, restored and shared between nodes like any other setting
+  if (metadata === null) root['folderTitle'] = folder.trim() || undefined
+  else objectAt(metadata, 'annotations')['grafana_folder'] = folder.trim() || undefined
+}
+
+function setVariable(format: Format, { name, type = 'query', query, isMulti }: Extract<DashboardEdit, { kind: 'variable' }>): void {
+  if (!/^[a-zA-Z]\w*$/.test(name))
+    throw cannotEdit('the name of a variable must begin with a letter, and have only letters, digits and "_"')
+  const variable = format.setVariable(name, type, query)
+  if ((variable['multi'] === true) !== isMulti) Object.assign(variable, { multi: isMulti, includeAll: isMulti })
+  if (type === 'query') return
+  // Grafana derives the options from the query again, but starts with the saved value of a text or an interval
+  if ('options' in variable) variable['options'] = []
+  const values = type === 'text' ? [query] : query.split(',').map((one) => one.trim())
+  const current = textOf(recordOf(variable['current'])['value'])
+  if (type !== 'custom' && !values.includes(current) && !current.startsWith('$__auto'))
+    variable['current'] = { text: values[0], value: values[0] }
 }
 
 function queryAt(panel: EditablePanel, index: number): Mutable {

@@ -1,5 +1,6 @@
 // What edits need from the format of a dashboard's file.
 // A format changes the parsed JSON in place, and keeps all keys that it does not know.
+import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
 import type { Place } from '../../../protocols/http/dashboard-grid.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { numberOf, recordOf, type Json } from '../json.ts'
@@ -9,6 +10,8 @@ export type Mutable = Record<string, unknown>
 /** Methods that take a path throw BAD_REQUEST if there is no such panel. Those that return a path give that of the new or moved panel. */
 export interface Format {
   setUid(uid: string): void
+  /** Has `from` and `to`. */
+  time(): Mutable
   panel(path: string): EditablePanel
   /** Adds a panel without queries at the end. */
   add(): string
@@ -17,14 +20,17 @@ export interface Format {
   place(path: string, place: Place): string
   /** @param row counts from 1; 0 is above the first row. */
   move(path: string, row: number, place: Place): string
+  repeat(path: string, change: RepeatChange): void
   addRow(title: string): void
   /** Methods that take a row throw BAD_REQUEST if there is no such row, or if it has no title. */
   renameRow(row: number, title: string): void
   collapseRow(row: number, isCollapsed: boolean): void
+  /** @param variable '' for a single row. */
+  repeatRow(row: number, variable: string): void
   moveRow(row: number, to: number): void
   removeRow(row: number, keepsPanels: boolean): void
   /** Adds a variable of this name if there is none. Returns the object that has its `multi` and `includeAll`. */
-  setVariable(name: string, query: string): Mutable
+  setVariable(name: string, type: VariableType, query: string): Mutable
   removeVariable(name: string): void
 }
 

@@ -1,17 +1,17 @@
-// Writes the settings of single series and columns: overrides that match a name, and the transformation `organize`.
+// Writes the settings of single series, queries and columns: overrides, and the transformation `organize`.
 import { listOf, recordOf, textOf } from '../json.ts'
 import { listAt, mutable, objectAt, removeWhere, type EditablePanel, type Mutable } from './format.ts'
 
-function overridesFor(panel: EditablePanel, name: string): readonly Mutable[] {
-  const isMeant = ({ id, options }: Mutable): boolean => id === 'byName' && options === name
+function overridesFor(panel: EditablePanel, name: string, by = 'byName'): readonly Mutable[] {
+  const isMeant = ({ id, options }: Mutable): boolean => id === by && options === name
   return listOf(panel.fieldConfig()['overrides'])
     .map(mutable)
     .filter(({ matcher }) => isMeant(mutable(matcher)))
 }
 
 /** Also removes an override that has no other property. */
-function removeProperty(panel: EditablePanel, name: string, id: string): void {
-  for (const override of overridesFor(panel, name)) {
+function removeProperty(panel: EditablePanel, name: string, id: string, by = 'byName'): void {
+  for (const override of overridesFor(panel, name, by)) {
     const properties = listAt(override, 'properties')
     const count = properties.length
     removeWhere(properties, (one) => one['id'] === id)
@@ -36,6 +36,26 @@ export function setSeriesColor(panel: EditablePanel, name: string, color: string
     all.push({ matcher: { id: 'byName', options: name }, properties: [{ id: 'color', value }] })
   } else if (colorIn(own) === undefined) listAt(own, 'properties').push({ id: 'color', value })
   else Object.assign(objectAt(colorIn(own)!, 'value'), value)
+}
+
+const byQuery = 'byFrameRefID'
+
+/** The value '' removes the property. */
+function setForQuery(panel: EditablePanel, ref: string, id: string, value: string): void {
+  removeProperty(panel, ref, id, byQuery)
+  if (value === '') return
+  const own = overridesFor(panel, ref, byQuery).at(-1)
+  if (own !== undefined) listAt(own, 'properties').push({ id, value })
+  else listAt(panel.fieldConfig(), 'overrides').push({ matcher: { id: byQuery, options: ref }, properties: [{ id, value }] })
+}
+
+type AxisChange = Readonly<{ name: string; isOn: boolean; unit?: string | undefined }>
+
+export function setRightAxis(panel: EditablePanel, { name, isOn, unit }: AxisChange): void {
+  setForQuery(panel, name, 'custom.axisPlacement', isOn ? 'right' : '')
+  // A unit of its own would keep the query on a second axis
+  const ownUnit = isOn ? unit : ''
+  if (ownUnit !== undefined) setForQuery(panel, name, 'unit', ownUnit)
 }
 
 /** The options of the last transformation, after adding `organize` if that is another one. */

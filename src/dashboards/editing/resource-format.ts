@@ -1,4 +1,5 @@
 // Edits the format that Grafana writes since version 13: panels are in `elements`, and a tree of layouts refers to them by name.
+import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
 import { bottomOf, compacted, freePlace, inserted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import {
@@ -15,6 +16,8 @@ import {
   type Mutable,
 } from './format.ts'
 import { dataQuery, ResourcePanel, specOf } from './resource-panel.ts'
+
+const variableKinds = { query: 'QueryVariable', custom: 'CustomVariable', interval: 'IntervalVariable', text: 'TextVariable' }
 
 const nameIn = (item: unknown): string => textOf(recordOf(specOf(item)['element'])['name'])
 
@@ -69,6 +72,10 @@ export class ResourceFormat implements Format {
 
   setUid(uid: string): void {
     this.#root['uid'] = uid
+  }
+
+  time(): Mutable {
+    return objectAt(this.#root, 'timeSettings')
   }
 
   panel(path: string): EditablePanel {
@@ -130,6 +137,18 @@ export class ResourceFormat implements Format {
     return path
   }
 
+  repeat(path: string, { variable, direction, maxPerRow }: RepeatChange): void {
+    const { grid, item } = this.#locate(path)
+    if (variable === '') return void delete specOf(item)['repeat']
+    if (!grid.hasPlaces && (direction ?? maxPerRow) !== undefined)
+      throw cannotEdit('this panel is in an automatic layout, which decides the places of its copies')
+    const repeat = objectAt(item, 'spec', 'repeat')
+    repeat['mode'] = 'variable'
+    repeat['value'] = variable ?? repeat['value']
+    if (grid.hasPlaces) repeat['direction'] = direction ?? repeat['direction'] ?? 'h'
+    repeat['maxPerRow'] = maxPerRow ?? repeat['maxPerRow']
+  }
+
   addRow(title: string): void {
     const layout = objectAt(this.#root, 'layout')
     const children = childrenOf(layout)
@@ -155,6 +174,10 @@ export class ResourceFormat implements Format {
     const { row, layout } = this.#title(index)
     if (layout['kind'] === 'TabsLayout') throw cannotEdit('this row is a tab in Grafana, which cannot be collapsed')
     specOf(row)[layout['kind'] === 'RowsLayout' ? 'collapse' : 'collapsed'] = isCollapsed
+  }
+
+  repeatRow(row: number, variable: string): void {
+    specOf(this.#title(row).row)['repeat'] = variable === '' ? undefined : { mode: 'variable', value: variable }
   }
 
   moveRow(index: number, to: number): void {
@@ -190,12 +213,14 @@ export class ResourceFormat implements Format {
     if (childrenOf(layout).length === 0) Object.assign(layout, { kind: 'GridLayout', spec: { items: [] } })
   }
 
-  setVariable(name: string, text: string): Mutable {
+  setVariable(name: string, type: VariableType, text: string): Mutable {
     const list = listAt(this.#root, 'variables')
     let variable = list.map(mutable).find((one) => specOf(one)['name'] === name)
-    if (variable === undefined) list.push((variable = { kind: '', spec: { name, refresh: 'onTimeRangeChanged', sort: 'alphabeticalAsc' } }))
-    variable['kind'] = 'QueryVariable'
+    const ofQuery = type === 'query' && { refresh: 'onTimeRangeChanged', sort: 'alphabeticalAsc' }
+    if (variable === undefined) list.push((variable = { kind: '', spec: { name, ...ofQuery } }))
+    variable['kind'] = variableKinds[type]
     const spec = specOf(variable)
+    if (type !== 'query') return Object.assign(spec, { query: text })
     if (!('spec' in recordOf(spec['query']))) spec['query'] = dataQuery()
     objectAt(spec, 'query', 'spec')['query'] = text
     return spec

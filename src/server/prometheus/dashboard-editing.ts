@@ -55,7 +55,7 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
     draft(request) {
       const { text, panel } = edited(request)
       const json = dashboardIn(text)
-      const dashboard = dashboardOf(json, { uid: textOf(json['uid']), folder: '', isOwn: false, readOnly: '' })
+      const dashboard = dashboardOf(json, { uid: textOf(json['uid']), folder: textOf(json['folderTitle']), isOwn: false, readOnly: '' })
       return { text, version: versionOf(text), dashboard: { ...dashboard, scrapeInterval: deps.scrapeInterval() }, panel }
     },
     async change(change, tenant) {

@@ -1,6 +1,6 @@
 // Each kind of edit, in each format of dashboards.
 import { describe, expect, it } from 'vitest'
-import { edited } from '../../../src/dashboards/editing/edits.ts'
+import { dashboardIn, edited } from '../../../src/dashboards/editing/edits.ts'
 import { arranged } from '../../../src/ui/dashboard/arrange.ts'
 import { changedLines, edit, opened, panelsOf, spellings } from '../../support/dashboards/edits.ts'
 
@@ -200,6 +200,35 @@ describe.each(
         { kind: 'removeRow', keepsPanels: false },
       ])
         expect(() => edit(text, { ...one, row })).toThrow(`it has no row ${row}`)
+  })
+
+  it('sets and removes a second axis and repeats', () => {
+    const axis = { kind: 'rightAxis', name: 'A', isOn: true, unit: 's' }
+    expect(first(axis, { ...axis, unit: 'ms' }).overrides).toMatchObject([{ match: ['A'], field: { axis: 'right', unit: 'ms' } }])
+    expect(first(axis, { ...axis, isOn: false }).overrides).toEqual([])
+    const repeat = { kind: 'repeat', variable: 'job', maxPerRow: 3 }
+    expect(first(repeat, { kind: 'repeat', direction: 'v' })).toMatchObject({ repeat: 'job', isRepeatedDown: true, maxPerRow: 3 })
+    expect(first(repeat, { kind: 'repeat', variable: '' }).repeat).toBe('')
+    const repeated = edit(text, { kind: 'row', row: 1, repeat: 'job' })
+    expect(opened(repeated).panels[0].repeat).toBe('job')
+    expect(edit(repeated, { kind: 'row', row: 1, repeat: '' })).toBe(text)
+  })
+
+  it('sets the folder, the time range, and variables without a query', () => {
+    const variables = (query) =>
+      ['custom', 'interval', 'text'].map((type) => ({ kind: 'variable', name: type, type, query, isMulti: false }))
+    const time = { from: 'now-7d', to: 'now-1h' }
+    const changed = edit(text, { kind: 'dashboard', folder: ' Shop ', time }, ...variables('1m'), ...variables('5m, 1h'))
+    const options = [{ value: '5m' }, { value: '1h' }]
+    expect(dashboardIn(changed).folderTitle).toBe('Shop')
+    expect(opened(changed)).toMatchObject({
+      ...time,
+      variables: [
+        { kind: 'custom', options },
+        { kind: 'interval', options, current: ['5m'] },
+        { kind: 'text', current: ['5m, 1h'] },
+      ],
+    })
   })
 
   it('sets what the viewer needs for styles, legends, colours, mappings, columns and texts', () => {

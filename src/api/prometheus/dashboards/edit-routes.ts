@@ -4,6 +4,7 @@ import {
   colorings,
   graphStyles,
   legendModes,
+  variableTypes,
   type DashboardChange,
   type DashboardEdit,
   type DraftData,
@@ -123,7 +124,13 @@ const decimals: Shape<number | null> = (value, at) =>
 const place: Shape<Place> = (value, at) => (list(count)(value, at).length === 4 ? (value as Place) : fail(at, 'not four numbers'))
 
 const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
-  dashboard: object({ title: optional(text), uid: optional(text), tags: optional(list(text)) }),
+  dashboard: object({
+    title: optional(text),
+    uid: optional(text),
+    tags: optional(list(text)),
+    folder: optional(text),
+    time: optional(object({ from: text, to: text })),
+  }),
   add: object({ title: text, type: text, unit: text, exprs: atMost(editsMax, text), into: optional(object({ row: count, place })) }),
   panel: object({
     path: text,
@@ -149,6 +156,8 @@ const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
     isMerged: optional(flag),
   }),
   seriesColor: object({ path: text, name: text, color: text }),
+  rightAxis: object({ path: text, name: text, isOn: flag, unit: optional(text) }),
+  repeat: object({ path: text, variable: optional(text), direction: optional(oneOf(['h', 'v'])), maxPerRow: optional(count) }),
   column: object({ path: text, name: text, title: optional(text), isHidden: optional(flag) }),
   query: object({ path: text, index: count, expr: optional(text), legend: optional(text) }),
   removeQuery: object({ path: text, index: count }),
@@ -158,10 +167,10 @@ const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
   duplicate: object({ path: text }),
   remove: object({ path: text }),
   addRow: object({ title: text }),
-  row: object({ row: count, title: optional(text), isCollapsed: optional(flag) }),
+  row: object({ row: count, title: optional(text), isCollapsed: optional(flag), repeat: optional(text) }),
   moveRow: object({ row: count, to: count }),
   removeRow: object({ row: count, keepsPanels: flag }),
-  variable: object({ name: text, query: text, isMulti: flag }),
+  variable: object({ name: text, type: optional(oneOf(variableTypes)), query: text, isMulti: flag }),
   removeVariable: object({ name: text }),
 }
 

@@ -1,23 +1,25 @@
-// The settings of a whole dashboard: title, tags, variables, and its earlier versions.
-import { Download, Plus, Trash2 } from 'lucide'
+// The settings of a whole dashboard: title, tags, folder, time range, variables, and its earlier versions.
+import { Download, Trash2 } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { VersionData } from '../../../../protocols/http/dashboard-edits.ts'
-import type { DashboardData, VariableData } from '../../../../protocols/http/dashboards.ts'
+import type { DashboardData, DashboardList } from '../../../../protocols/http/dashboards.ts'
 import { useApi, useApiState } from '../../server/load.ts'
 import { Button } from '../../design/button.tsx'
 import { Problem } from '../../design/notice.tsx'
 import { timeText } from '../../text.ts'
 import type { Draft } from './draft.ts'
 import styles from './editing-sheet.module.css'
-import { CheckField, JsonField, Setting, TextField } from './fields.tsx'
+import { ChoiceField, JsonField, TextField } from './fields.tsx'
 import { earlierSource, messageOf, remove } from './requests.ts'
-import { Actions, Card, Group, Sheet, type SheetProps } from './sheet.tsx'
+import { Actions, Sheet, type SheetProps } from './sheet.tsx'
 import { download } from '../../browser/download.ts'
-import { goTo } from '../../navigation/address.ts'
+import { goTo, useAddress } from '../../navigation/address.ts'
 import { Sure } from '../../parts/sure.tsx'
 import { List } from '../../design/list.tsx'
 import { LoadBoundary } from '../../parts/load-boundary.tsx'
-import { useForm } from '../../browser/drafts.ts'
+import { nowMs } from '../../server/clock.ts'
+import { calendarRanges, rangeText } from '../../time/range-text.ts'
+import { Variables } from './settings/variables.tsx'
 
 export function DashboardSheet({ uid, draft, data: { dashboard, text }, close }: SheetProps & Readonly<{ uid: string }>) {
   const [isDeleting, setDeleting] = useState(false)
@@ -30,7 +32,7 @@ export function DashboardSheet({ uid, draft, data: { dashboard, text }, close }:
   const tabs = {
     Dashboard: (
       <>
-        <DashboardSettings draft={draft} dashboard={dashboard} />
+        <DashboardSettings draft={draft} dashboard={dashboard} uid={uid} />
         <Problem text={problem} />
         <Actions>
           <Button icon={Download} onClick={() => download(text, 'application/json', `${uid}.json`)}>
@@ -62,7 +64,7 @@ export function DashboardSheet({ uid, draft, data: { dashboard, text }, close }:
   return <Sheet label="Settings of the dashboard" tabs={tabs} close={close} />
 }
 
-function DashboardSettings({ draft, dashboard }: Readonly<{ draft: Draft; dashboard: DashboardData }>) {
+function DashboardSettings({ draft, dashboard, uid }: Readonly<{ draft: Draft; dashboard: DashboardData; uid: string }>) {
   const { isBusy } = draft
   const setTags = (text: string): void =>
     draft.type({
@@ -76,87 +78,58 @@ function DashboardSettings({ draft, dashboard }: Readonly<{ draft: Draft; dashbo
     <>
       <TextField label="Title" value={dashboard.title} isBusy={isBusy} set={(title) => draft.type({ kind: 'dashboard', title })} />
       <TextField label="Tags" placeholder="Separated by commas" value={dashboard.tags.join(', ')} isBusy={isBusy} set={setTags} />
-      <Group title="Variables" isOpenAtFirst>
-        {dashboard.variables.map(
-          (variable) => variable.kind !== 'source' && <Variable key={variable.name} draft={draft} variable={variable} />,
-        )}
-        <NewVariable draft={draft} taken={dashboard.variables.map(({ name }) => name)} />
-      </Group>
+      <Folder draft={draft} folder={dashboard.folder} uid={uid} />
+      <DefaultRange draft={draft} dashboard={dashboard} />
+      <Variables draft={draft} variables={dashboard.variables} />
     </>
   )
 }
 
-function Variable({ draft, variable: { name, kind, query, isMulti } }: Readonly<{ draft: Draft; variable: VariableData }>) {
-  const edit = { kind: 'variable', name, query, isMulti } as const
+/** Suggests the folders of the other dashboards of the same owner. */
+function Folder({ draft, folder, uid }: Readonly<{ draft: Draft; folder: string; uid: string }>) {
+  const all = useApi<DashboardList>('api/promhive/dashboards').answer?.data.dashboards ?? []
+  const tenant = all.find((one) => one.uid === uid)?.tenant
+  const folders = all.filter((one) => one.tenant === tenant).map((one) => one.folder.slice(tenant === undefined ? 0 : tenant.length + 1))
   return (
-    <Card
-      title={`Variable $${name}`}
-      removeLabel={`Remove the variable ${name}`}
-      remove={() => draft.apply({ kind: 'removeVariable', name })}
-    >
-      {kind === 'query' ? (
-        <>
-          <TextField label="Query" value={query} isBusy={draft.isBusy} set={(text) => draft.type({ ...edit, query: text })} />
-          <CheckField
-            label="Several values, or all"
-            value={isMulti}
-            isBusy={draft.isBusy}
-            isDisabled={draft.isBusy}
-            set={(next) => draft.apply({ ...edit, isMulti: next })}
-          />
-        </>
-      ) : (
-        <p class="hint">This kind of variable is edited in the tab JSON.</p>
-      )}
-    </Card>
+    <>
+      <TextField
+        label="Folder"
+        list="folders"
+        placeholder="That of its file"
+        value={folder}
+        isBusy={draft.isBusy}
+        set={(next) => draft.type({ kind: 'dashboard', folder: next })}
+      />
+      <datalist id="folders">
+        {[...new Set(folders)].map((one) => (
+          <option key={one} value={one} />
+        ))}
+      </datalist>
+    </>
   )
 }
 
-function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly string[] }>) {
-  const [{ label, selector }, change, discard] = useForm('new variable', { label: '', selector: '' })
-  const labels = useApi<readonly string[]>('api/v1/labels', { limit: '1000' }).answer?.data ?? []
-  const name = label.trim().replace(/^_+|_+$/g, '')
-  const isTaken = taken.includes(name)
-  const add = (event: Event): void => {
-    event.preventDefault()
-    const query = `label_values(${[selector.trim(), label.trim()].filter((part) => part !== '').join(', ')})`
-    draft.apply({ kind: 'variable', name, query, isMulti: true })
-    discard()
-  }
+const usualRanges = ['5m', '15m', '1h', '3h', '6h', '12h', '24h', '7d', '30d', '90d'].map((length) => ({
+  from: `now-${length}`,
+  to: 'now',
+}))
+
+/** The range of the page is offered too, so any other one can be chosen with the time picker. */
+function DefaultRange({ draft, dashboard: { from, to } }: Readonly<{ draft: Draft; dashboard: DashboardData }>) {
+  const { parameters } = useAddress()
+  // Addresses have absolute times in ms, and files as dates
+  const shown = (name: string): string | undefined =>
+    parameters.get(name)?.replace(/^\d{10,14}$/, (ms) => new Date(Number(ms)).toISOString())
+  const offered = [...usualRanges, ...Object.values(calendarRanges), { from, to }, { from: shown('from') ?? from, to: shown('to') ?? to }]
+  const ranges = new Map(offered.map((range) => [`${range.from} ${range.to}`, range]))
   return (
-    <form onSubmit={add}>
-      <Card title="New variable">
-        <Setting label="Label">
-          <input
-            list="labels"
-            required
-            value={label}
-            aria-invalid={isTaken}
-            onInput={(event) => change({ label: event.currentTarget.value })}
-          />
-        </Setting>
-        <datalist id="labels">
-          {labels.map((one) => (
-            <option key={one} value={one} />
-          ))}
-        </datalist>
-        <Setting label="In series">
-          <input
-            placeholder='All, or such as up{job="node"}'
-            value={selector}
-            onInput={(event) => change({ selector: event.currentTarget.value })}
-          />
-        </Setting>
-        <p class="bar">
-          <Button type="submit" icon={Plus} disabled={isTaken}>
-            Add the variable
-          </Button>
-          <span class="hint small name">
-            {isTaken ? 'It exists already.' : `In queries: {${label.trim() || 'job'}=~"$${name || 'job'}"}`}
-          </span>
-        </p>
-      </Card>
-    </form>
+    <ChoiceField
+      label="Opens with"
+      value={`${from} ${to}`}
+      options={Array.from(ranges, ([key, range]) => [key, rangeText(range, nowMs())])}
+      isBusy={draft.isBusy}
+      set={(key) => draft.apply({ kind: 'dashboard', time: ranges.get(key) })}
+    />
   )
 }
 

@@ -16,13 +16,15 @@ import { Mappings } from './settings/mappings.tsx'
 import { Position } from './settings/position.tsx'
 import type { SettingsProps } from './settings/props.ts'
 import { Queries } from './settings/queries.tsx'
+import { Repeat } from './settings/repeat.tsx'
+import { RightAxis } from './settings/right-axis.tsx'
 import { Thresholds } from './settings/thresholds.tsx'
 import { Values } from './settings/values.tsx'
 import { Actions, Group, Sheet, type SheetProps } from './sheet.tsx'
 
 /** For each kind of panel, the settings that it shows. */
 const groupsOf = {
-  graph: [Values, GraphStyle, Legend, Colors, Thresholds],
+  graph: [Values, GraphStyle, RightAxis, Legend, Colors, Thresholds],
   stat: [Values, Colors, Thresholds, Mappings],
   gauge: [Values, Colors, Thresholds, Mappings],
   bars: [Values, Colors, Thresholds, Mappings],
@@ -30,7 +32,7 @@ const groupsOf = {
   pie: [Values, Colors, Mappings],
   heat: [Values, Legend],
   timeline: [Values, Colors, Thresholds, Mappings],
-  columns: [Values],
+  columns: [Values, Legend],
   histogram: [Values],
   text: [],
   alerts: [],
@@ -61,6 +63,7 @@ export function PanelSheet({ draft, data: { panel: source }, sections, result, c
     Panel: (
       <>
         <PanelSettings {...props} />
+        <Repeat {...props} />
         <Position {...props} place={placed.place} sections={sections} />
         <Actions>
           <Button icon={Copy} onClick={() => draft.apply({ kind: 'duplicate', path })}>

@@ -4,6 +4,7 @@ import { useEffect } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
 import { arranged, type Section } from '../arrange.ts'
 import { CheckField, Setting, TextField } from './fields.tsx'
+import { RepeatChoice } from './settings/repeat.tsx'
 import { titledRows } from './titles.ts'
 import { Actions, Sheet, type SheetProps } from './sheet.tsx'
 
@@ -47,6 +48,7 @@ export function RowSheet({ draft, row, rows, select, close }: Props) {
         set={(isCollapsed) => draft.apply({ kind: 'row', row, isCollapsed })}
       />
       <p class="hint small">The panels of a collapsed row send no queries until it is opened.</p>
+      <RepeatChoice draft={draft} value={data!.repeat} set={(repeat) => draft.apply({ kind: 'row', row, repeat })} />
       <Actions>
         <Button kind="danger" icon={Trash2} onClick={() => remove(true)}>
           {panels.length === 0 ? 'Delete the row' : 'Delete only the row'}

@@ -48,8 +48,9 @@ export function pointerOf({ over, cursor: { left = 0, top = 0 } }: uPlot): Point
 }
 
 export function axesOfLines({ scales }: Lines, colors: PageColors): uPlot.Axis[] {
+  const firstLeft = [...scales.values()].findIndex(({ axis }) => axis !== 'right' && axis !== 'hidden')
   return [...scales].map(([name, display], i): uPlot.Axis => {
-    const isRight = display.axis === 'right' || (i > 0 && display.axis !== 'left')
+    const isRight = display.axis === 'right' || (i !== firstLeft && display.axis !== 'left')
     return {
       ...valueAxis(colors),
       scale: name,

@@ -1,0 +1,42 @@
+// Moves the series of some queries to a second axis, which may have another unit.
+import { Fragment } from 'preact'
+import type { FieldData, PanelData } from '../../../../../protocols/http/dashboards.ts'
+import { CheckField, ChoiceField } from '../fields.tsx'
+import { Group } from '../sheet.tsx'
+import type { SettingsProps } from './props.ts'
+import { unitNames } from './unit-names.ts'
+
+const units = [
+  ['', 'That of the panel'] as const,
+  ['none', 'No unit'] as const,
+  ...[...unitNames].filter(([unit]) => !['', 'none'].includes(unit)),
+]
+
+const overriddenFor = ({ overrides }: PanelData, ref: string): FieldData =>
+  overrides
+    .filter(({ matcher, match }) => matcher === 'byFrameRefID' && match[0] === ref)
+    .reduce((all, { field }) => ({ ...all, ...field }), {})
+
+export function RightAxis({ draft, panel, isBusy }: SettingsProps) {
+  const queries = panel.queries.map(({ ref }) => ({ ref, ...overriddenFor(panel, ref) }))
+  const moved = queries.filter(({ axis }) => axis === 'right').map(({ ref }) => ref)
+  const set = (name: string, isOn: boolean, unit?: string): void => draft.apply({ kind: 'rightAxis', path: panel.path, name, isOn, unit })
+  return (
+    <Group title="Right axis" summary={moved.join(', ')}>
+      {queries.map(({ ref, axis, unit = '' }) => (
+        <Fragment key={ref}>
+          <CheckField
+            label={`Draw query ${ref} on the right axis`}
+            value={axis === 'right'}
+            isBusy={isBusy}
+            set={(isOn) => set(ref, isOn)}
+          />
+          {axis === 'right' && (
+            <ChoiceField label={`Unit of ${ref}`} value={unit} options={units} isBusy={isBusy} set={(next) => set(ref, true, next)} />
+          )}
+        </Fragment>
+      ))}
+      {queries.length < 2 && <p class="hint small">Add a second query to get two axes.</p>}
+    </Group>
+  )
+}

@@ -1,0 +1,116 @@
+// The variables of a dashboard, and the form for a new one.
+import { Plus } from 'lucide'
+import { variableTypes, type VariableType } from '../../../../../protocols/http/dashboard-edits.ts'
+import type { VariableData } from '../../../../../protocols/http/dashboards.ts'
+import { useForm } from '../../../browser/drafts.ts'
+import { Button } from '../../../design/button.tsx'
+import { Choice } from '../../../design/choices.tsx'
+import { Problem } from '../../../design/notice.tsx'
+import { useApi } from '../../../server/load.ts'
+import { durationMs } from '../../../time/times.ts'
+import type { Draft } from '../draft.ts'
+import { CheckField, Setting, TextField } from '../fields.tsx'
+import { Card, Group } from '../sheet.tsx'
+
+const types = {
+  query: { title: 'Values of a label', field: 'Query', placeholder: 'All, or such as up{job="node"}', allowsSeveral: true },
+  custom: { title: 'Custom list', field: 'Values', placeholder: 'eu, us, Asia : ap', allowsSeveral: true },
+  interval: { title: 'Interval', field: 'Intervals', placeholder: '1m, 5m, 1h', allowsSeveral: false },
+  text: { title: 'Text', field: 'Default', placeholder: 'None', allowsSeveral: false },
+}
+
+export const Variables = ({ draft, variables }: Readonly<{ draft: Draft; variables: readonly VariableData[] }>) => (
+  <Group title="Variables" isOpenAtFirst>
+    {variables.map((variable) => variable.kind !== 'source' && <Variable key={variable.name} draft={draft} variable={variable} />)}
+    <NewVariable draft={draft} taken={variables.map(({ name }) => name)} />
+  </Group>
+)
+
+/** A file may have the values of a list only as saved options. */
+const listOf = ({ options }: VariableData): string =>
+  options.map(({ text, value }) => (text === value ? value : `${text} : ${value}`).replaceAll(',', '\\,')).join(', ')
+
+function Variable({ draft, variable }: Readonly<{ draft: Draft; variable: VariableData }>) {
+  const { name, kind, isMulti, options } = variable
+  const { isBusy } = draft
+  const type = variableTypes.find((one) => one === kind)
+  const edit = { kind: 'variable', name, type, query: variable.query || listOf(variable), isMulti } as const
+  const invalid = type === 'interval' ? options.find(({ value }) => durationMs(value) === null) : undefined
+  return (
+    <Card
+      title={`Variable $${name}`}
+      removeLabel={`Remove the variable ${name}`}
+      remove={() => draft.apply({ kind: 'removeVariable', name })}
+    >
+      {type === undefined ? (
+        <p class="hint">This kind of variable is edited in the tab JSON.</p>
+      ) : (
+        <TextField label={types[type].field} value={edit.query} isBusy={isBusy} set={(query) => draft.type({ ...edit, query })} />
+      )}
+      {invalid !== undefined && <Problem text={`"${invalid.value}" is not a duration such as 5m.`} />}
+      {type !== undefined && types[type].allowsSeveral && (
+        <CheckField
+          label="Several values, or all"
+          value={isMulti}
+          isBusy={isBusy}
+          isDisabled={isBusy}
+          set={(next) => draft.apply({ ...edit, isMulti: next })}
+        />
+      )}
+    </Card>
+  )
+}
+
+function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly string[] }>) {
+  const [form, change, discard] = useForm('new variable', { type: 'query' as VariableType, label: '', content: '' })
+  const [type, label, content] = [form.type, form.label.trim(), form.content.trim()]
+  const isQuery = type === 'query'
+  const labels = useApi<readonly string[]>('api/v1/labels', { limit: '1000' }).answer?.data ?? []
+  const name = label.replace(/^[$_]+|_+$/g, '')
+  const isTaken = taken.includes(name)
+  const add = (event: Event): void => {
+    event.preventDefault()
+    const query = isQuery ? `label_values(${[content, label].filter((part) => part !== '').join(', ')})` : content
+    draft.apply({ kind: 'variable', name, type, query, isMulti: types[type].allowsSeveral })
+    discard()
+  }
+  const usage = type === 'interval' ? `rate(…[$${name || 'interval'}])` : `{${(isQuery ? label : name) || 'job'}=~"$${name || 'job'}"}`
+  return (
+    <form onSubmit={add}>
+      <Card title="New variable">
+        <Setting label="Kind">
+          <Choice
+            aria-label="Kind"
+            value={type}
+            options={variableTypes.map((one) => [one, types[one].title] as const)}
+            choose={(next) => change({ type: next as VariableType, content: '' })}
+          />
+        </Setting>
+        <Setting label={isQuery ? 'Label' : 'Name'}>
+          <input
+            list="labels"
+            required
+            value={form.label}
+            aria-invalid={isTaken}
+            onInput={(event) => change({ label: event.currentTarget.value })}
+          />
+        </Setting>
+        <datalist id="labels">{isQuery && labels.map((one) => <option key={one} value={one} />)}</datalist>
+        <Setting label={isQuery ? 'In series' : types[type].field}>
+          <input
+            placeholder={types[type].placeholder}
+            required={type === 'custom' || type === 'interval'}
+            value={form.content}
+            onInput={(event) => change({ content: event.currentTarget.value })}
+          />
+        </Setting>
+        <p class="bar">
+          <Button type="submit" icon={Plus} disabled={isTaken}>
+            Add the variable
+          </Button>
+          <span class="hint small name">{isTaken ? 'It exists already.' : `In queries: ${usage}`}</span>
+        </p>
+      </Card>
+    </form>
+  )
+}
