@@ -60,12 +60,15 @@ export class Coverage {
     }
     if (mayBeEmpty || warnings.length > 0) return warnings
     const diagnosis = await this.#diagnose(printExpr(expr))
-    return diagnosis?.cause === 'join' || diagnosis?.cause === 'range' ? [`${rule}: ${diagnosis.message}`] : []
+    if (diagnosis?.cause !== 'join' && diagnosis?.cause !== 'range') return []
+    // New series also have too few samples, but only for a moment
+    const earlier = await this.#diagnose(printExpr(expr), this.#subject.endMs - lookbackMs)
+    return earlier?.cause === diagnosis.cause ? [`${rule}: ${diagnosis.message}`] : []
   }
 
   /** The backtest is valid without a diagnosis. */
-  async #diagnose(expr: string): Promise<QueryDiagnosis | null> {
-    const found = await this.#server.diagnose?.(expr, this.#subject.endMs).catch(() => null)
+  async #diagnose(expr: string, timeMs = this.#subject.endMs): Promise<QueryDiagnosis | null> {
+    const found = await this.#server.diagnose?.(expr, timeMs).catch(() => null)
     // Like the other warnings, it has no final full stop
     return found ? { ...found, message: found.message.replace(/\.$/, '') } : null
   }

@@ -113,7 +113,7 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     })
     await open(path)
     await loaded()
-    if (path.startsWith('dashboard?')) await eventually(() => [...seen].join()).toContain('ALERTS')
+    if (path.startsWith('dashboard?')) await eventually(() => [...seen].join()).toContain('promhive/incidents')
     expect(await page.getByRole('alert').allInnerTexts()).toEqual([])
     const ids = [...seen]
     expect(ids.length > 0).toBe(!path.endsWith('account'))

@@ -136,6 +136,18 @@ describe.skipIf(missing !== '')(`facts from the server ${missing}`, { timeout: 1
     await screenshot(page, 'silence-notifications')
   })
 
+  it('counts a rule whose metric has vanished as failing', async () => {
+    // A metric counts as vanished only after many minutes
+    const emptySelectors = [{ selector: 'a', reason: 'ended', message: 'a has ended.', vanished: { metric: 'a', ...ofShop } }]
+    const evaluated = { evaluationTime: 0, lastEvaluation: new Date().toISOString() }
+    const rules = [{ type: 'recording', name: 'b', query: 'a', labels: {}, health: 'ok', emptySelectors, ...evaluated }]
+    const data = { groups: [{ name: 'g', file: 'rules.yml', interval: 15, rules, ...evaluated }] }
+    await page.route('**/api/v1/rules', (route) => route.fulfill({ json: { status: 'success', data } }))
+    await page.goto(`${server.url}/rules?health=err`)
+    await eventually(() => page.innerText('main')).toMatch(/Failing\s*1[^]*1 failing/i)
+    await page.unrouteAll()
+  })
+
   it("acknowledges by amtool at the server's address", async () => {
     await post('alertmanager/api/v2/alerts', JSON.stringify([{ labels: { alertname: 'Posted' } }]), { 'Content-Type': 'application/json' })
     expect(await amtool('acknowledge', 'Posted')).toContain('is acknowledged by')

@@ -15,6 +15,7 @@ export type FoundMarks = Readonly<{ marks: PageMarks; gaps: readonly string[] }>
 type Series = SeriesData['result']
 
 const targetLabels = ['job', 'instance', 'namespace', 'cluster']
+const startTimes = 'process_start_time_seconds'
 const versions = '{__name__=~".+_build_info", version!=""}'
 
 export async function findMarks(startMs: number, endMs: number, stepMs: number, signal: AbortSignal): Promise<FoundMarks> {
@@ -23,8 +24,8 @@ export async function findMarks(startMs: number, endMs: number, stepMs: number, 
   const over = (query: string) => callApi<SeriesData>('api/v1/query_range', { query, ...steps, limit: '500' }, signal)
   const byVersion = `group by (${targetLabels.join()}, version)`
   const [starts, running, alerts] = await Promise.all([
-    over(`max by (${targetLabels.join()}) (max_over_time(process_start_time_seconds[${stepMs}ms]))`),
-    over(`${byVersion} (${versions}) or 0 * ${byVersion} (last_over_time(${versions}[${stepMs}ms]))`),
+    over(`max by (${targetLabels.join()}) (${startTimes} or max_over_time(${startTimes}[${steps.step}s]))`),
+    over(`${byVersion} (${versions}) or 0 * ${byVersion} (last_over_time(${versions}[${steps.step}s]))`),
     callApi<IncidentList>(incidentsApi, { ...inSeconds({ startMs, endMs }), state: ['firing', 'resolved'], limit: '1000' }, signal),
   ])
   const { incidents, next } = alerts.data

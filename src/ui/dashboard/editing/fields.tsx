@@ -44,7 +44,7 @@ export function Setting({ label, isGroup = false, children }: Readonly<{ label: 
   )
 }
 
-type InputProps = Pick<ComponentProps<'input'>, 'placeholder' | 'inputMode' | 'onChange' | 'aria-invalid' | 'list'>
+type InputProps = Pick<ComponentProps<'input'>, 'placeholder' | 'inputMode' | 'onChange' | 'aria-invalid'> & Readonly<{ list?: string }>
 
 /** An input whose label is not shown. */
 export function TextInput({ label, value, isBusy, set, ...others }: FieldProps & InputProps) {

@@ -78,7 +78,7 @@ function Remarks({ answer: { expr, series, scalar, warnings, infos, isCut, endMs
           </Notice>
         ))}
       {isCut && <Cut expr={expr} timeMs={endMs} shown={series.length} />}
-      {isEmpty && <NoData gaps={gapsIn(answer.warnings)} expr={expr} timeMs={endMs} />}
+      {isEmpty && <NoData gaps={gapsIn(warnings)} expr={expr} timeMs={endMs} />}
     </>
   )
 }
