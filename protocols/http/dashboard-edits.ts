@@ -86,7 +86,7 @@ export type DashboardEdit = Readonly<
   | { kind: 'moveRow'; row: number; to: number }
   /** Panels that are kept join those above the row. */
   | { kind: 'removeRow'; row: number; keepsPanels: boolean }
-  /** Adds or changes a variable. By its type, `query` is such as `label_values(up, job)` (the default), a list such as `1m,5m`, or a text. */
+  /** Adds or changes a variable. By its type, `query` is such as `label_values(up, job)` (the default), `1m,5m`, or a text. */
   | { kind: 'variable'; name: string; type?: VariableType | undefined; query: string; isMulti: boolean }
   | { kind: 'removeVariable'; name: string }
 >

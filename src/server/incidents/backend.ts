@@ -1,4 +1,5 @@
 // Serves the routes of incidents from the record, and from the samples of ALERTS for the time before it.
+import type { LifeBackend } from '../../api/prometheus/backend.ts'
 import type { IncidentRequest, IncidentsBackend, WithWarnings } from '../../api/prometheus/rules/incident-routes.ts'
 import type { SeriesBackend } from '../../api/prometheus/series-routes.ts'
 import { Cancel } from '../../base/cancel.ts'
@@ -22,6 +23,8 @@ export type IncidentDependencies = Readonly<{
   settings: Settings
   loaded: () => Loaded
   incidents: Incidents
+  state: LifeBackend['state']
+  storage: () => Storage
   queries: () => Readonly<{ queryable: Pick<Queryable, 'statistics'> }>
 }>
 type Series = Pick<SeriesBackend, 'reserving' | 'samples' | 'labelValues'>
@@ -29,7 +32,10 @@ type Series = Pick<SeriesBackend, 'reserving' | 'samples' | 'labelValues'>
 /** Limits the samples that one request reads: those of 100 alerts that are active for 35 days, at an interval of 15 s. */
 const samplesMax = 20_000_000
 
+/** Also gives the record its access to samples. */
 export function incidentsBackend(deps: IncidentDependencies, series: Series): IncidentsBackend {
+  if (!deps.settings.isAgent)
+    deps.incidents.deploymentSource = () => (deps.state() === 'ready' ? deploymentSource(deps.storage(), series) : null)
   const { 'web.config.file': ofServer, 'alertmanager.web.config.file': ofAlertmanager } = deps.settings.flags
   const serverHasOwnUsers = exclusionCheck(ofServer, ofAlertmanager)
   const alertmanagerHasOwnUsers = exclusionCheck(ofAlertmanager, ofServer)
@@ -63,7 +69,7 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
 }
 
 /** Reads the local samples of all tenants. */
-export function deploymentSource(storage: Storage, series: Series): DeploymentSource {
+function deploymentSource(storage: Storage, series: Series): DeploymentSource {
   const cancellation = new Cancel()
   return { ...selectorReads(shardsQueryable(storage), cancellation), select: sampleReader(series, { scope: null, cancellation }) }
 }

@@ -40,7 +40,7 @@ export class Incidents {
   readonly recorder: IncidentRecorder
   /** Set when the rules are created. Returns null while it is unknown which rules other nodes evaluate. */
   ruleSlots: () => RuleSlots | null = () => null
-  /** Set by the server. Returns null while the storage is not ready. */
+  /** Set when the API is created. Returns null while the storage is not ready. */
   deploymentSource: () => DeploymentSource | null = () => null
   readonly #deployments: DeploymentRecorder
   readonly #ports: IncidentPorts

@@ -1,6 +1,6 @@
 // Connects the diagnosis of empty results to the storage. Its queries are those of a client, with the same limits and scope.
 import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
-import type { DiagnosisRequest } from '../../api/prometheus/diagnosis-route.ts'
+import type { DiagnosisRequest } from '../../api/prometheus/rules/diagnosis-route.ts'
 import { decodeSeries } from '../../backtest/source.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { releasePages } from '../../base/memory/shared-pages.ts'

@@ -73,7 +73,6 @@ import { channels } from '../../../protocols/bus/control.ts'
 import { takeOver } from '../../data-directory/takeover.ts'
 import { incidentRoutes } from '../../api/prometheus/rules/incident-routes.ts'
 import type { Route } from '../../api/edge/routes.ts'
-import { deploymentSource } from '../incidents/backend.ts'
 import { Incidents } from '../incidents/incidents.ts'
 import { SavedGroups } from '../../ruler/saved-groups.ts'
 import { TeamRules } from '../../ruler/team-rules.ts'
@@ -213,10 +212,7 @@ export class Server {
       const { otlpReceiver } = await import('./otlp.ts')
       this.#otlp = otlpReceiver({ ...this.#backendDependencies(), logger: logger.child({ component: 'web' }) })
     }
-    const deps = this.#backendDependencies()
-    const backend = apiBackend(deps)
-    if (!this.#settings.isAgent)
-      this.#incidents.deploymentSource = () => (deps.state() === 'ready' ? deploymentSource(deps.storage(), backend.series) : null)
+    const backend = apiBackend(this.#backendDependencies())
     this.#incidentRoutes = incidentRoutes(backend, 'alertmanager')
     this.#api = await startApi(apiOptions(this.#settings, this.#random), backend, {
       clock: this.#clock,

@@ -47,8 +47,9 @@ export function Setting({ label, isGroup = false, children }: Readonly<{ label: 
 type InputProps = Pick<ComponentProps<'input'>, 'placeholder' | 'inputMode' | 'onChange' | 'aria-invalid'> & Readonly<{ list?: string }>
 
 /** An input whose label is not shown. */
-export function TextInput({ label, value, isBusy, set, ...others }: FieldProps & InputProps) {
-  return <input {...useTyped({ value, isBusy, set })} {...others} aria-label={label} autocomplete="off" />
+export function TextInput({ label, value, isBusy, set, list, ...others }: FieldProps & InputProps) {
+  const input = { ...useTyped({ value, isBusy, set }), ...others, 'aria-label': label, autocomplete: 'off' }
+  return list === undefined ? <input {...input} /> : <input {...input} list={list} />
 }
 
 export const TextField = (props: FieldProps & InputProps) => (

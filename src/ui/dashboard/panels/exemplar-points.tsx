@@ -1,6 +1,8 @@
 // Draws exemplars as points over a graph. A click on one shows its labels, such as the id of a trace, and the panel's data links.
 import { createPortal } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
+import type uPlot from 'uplot'
+import type { FieldData } from '../../../../protocols/http/dashboards.ts'
 import type { ExemplarsData } from '../../../../protocols/http/prometheus-responses.ts'
 import { Button } from '../../design/button.tsx'
 import { Label, Labels } from '../../design/labels.tsx'
@@ -10,11 +12,16 @@ import { gapsIn } from '../../server/api.ts'
 import { useGaps, useLoadState } from '../../server/load.ts'
 import { timeText, type LabelSet } from '../../text.ts'
 import { followed } from '../links.ts'
+import type { PanelRequest } from '../queries.ts'
 import { exemplarsOf } from '../requests.ts'
 import { withUnit } from '../units.ts'
 import { linkAttributes, type Linking } from './data-links.tsx'
-import type { ExemplarPlace, ExemplarProps, ExemplarStyle } from './exemplars.tsx'
 import styles from './panel-exemplars.module.css'
+
+type ExemplarStyle = Readonly<{ color: string; display: FieldData; topPx: (value: number) => number }>
+/** A graph as it was last drawn. `locate` gets the letter of a query, and returns null if the graph does not show the series. */
+export type ExemplarPlace = Readonly<{ plot: uPlot; locate: (ref: string, series: LabelSet) => ExemplarStyle | null }>
+export type ExemplarProps = Readonly<{ requests: readonly PanelRequest[]; linking: Linking }>
 
 type Found = Readonly<{ ref: string; data: ExemplarsData | undefined }>
 type Point = Readonly<{ labels: LabelSet; series: LabelSet; value: number; timeMs: number; x: number; y: number; style: ExemplarStyle }>

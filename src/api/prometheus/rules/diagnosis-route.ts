@@ -1,12 +1,12 @@
 // Says why an expression has no result.
-import { diagnosisPath, type QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
-import type { Cancellation } from '../../base/cancel.ts'
-import { expansionBytes } from '../../base/memory/regex-size.ts'
-import type { Scope } from '../../model/scope.ts'
-import { success } from '../edge/envelope.ts'
-import type { Route } from '../edge/routes.ts'
-import { invalidParameter, timeOr } from './parameters.ts'
-import { originOf, type EdgeOf, type RequestOrigin } from './prometheus-edge.ts'
+import { diagnosisPath, type QueryDiagnosis } from '../../../../protocols/http/diagnosis.ts'
+import type { Cancellation } from '../../../base/cancel.ts'
+import { expansionBytes } from '../../../base/memory/regex-size.ts'
+import type { Scope } from '../../../model/scope.ts'
+import { success } from '../../edge/envelope.ts'
+import type { Route } from '../../edge/routes.ts'
+import { invalidParameter, timeOr } from '../parameters.ts'
+import { originOf, type EdgeOf, type RequestOrigin } from '../prometheus-edge.ts'
 
 /** The backend applies the scope. */
 export type DiagnosisRequest = Readonly<{ query: string; timeMs: number; scope: Scope | null; origin: RequestOrigin }>
