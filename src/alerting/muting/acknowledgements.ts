@@ -95,7 +95,7 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
 
 /** Whether this is the acknowledged incident. An earlier start is no new incident: the other server of an HA pair has seen it first. */
 export function covers(acknowledgement: Acknowledgement, alert: Alert): boolean {
-  return latestStartMs(alert) <= acknowledgement.firingSinceMs
+  return acknowledgement.alert.key === alert.identity.key && latestStartMs(alert) <= acknowledgement.firingSinceMs
 }
 
 /** Whether the alert shows that the acknowledged incident has ended. Expiring affects all peers, so it needs more evidence than paging. */

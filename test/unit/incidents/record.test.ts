@@ -193,6 +193,22 @@ it('keeps both notifications that two groups send in the same millisecond', asyn
   expect(await list()).toMatchObject([{ notifications: 2 }])
 })
 
+it('records an acknowledgement only for its alert, not for one with further labels', async () => {
+  const { list, recorder, alertmanager } = await setUp()
+  const alert = posted(0, hourMs, 0)
+  recorder.received((alertmanager.alerts = [alert, posted(0, hourMs, 0, { identity: new AlertIdentity([...down, 'zone', 'b']) })]))
+  alertmanager.onChange({
+    ...acknowledgementDraft(alert, { name: 'ann', note: '', endsAtMs: t0 + dayMs }),
+    id: 'k',
+    startsAtMs: t0,
+    updatedAtMs: t0,
+  })
+  expect((await list()).map(({ labels, acknowledgedBy }) => `${labels['zone'] ?? '-'} ${acknowledgedBy}`).sort()).toEqual([
+    '- ann',
+    'b null',
+  ])
+})
+
 it('shows silences, acknowledgements and failures, and a tenant only what is its own', async () => {
   const { clock, list, recorder, alertmanager, reader } = await setUp()
   const alert = posted(0, hourMs, 0, { annotations: ['summary', '<b>|\n# [x](y)'] })
