@@ -27,8 +27,8 @@ export type DecisionView = Readonly<{
   repeatIntervalMs: number
   /** Whether this peer has waited for others that have all its alerts. */
   isBackup?: boolean
-  /** Whether the receiver was notified of a silenced alert that still fires, and will get its resolution. */
-  staysFiring?: boolean
+  /** Whether the receiver was notified of an acknowledged alert that still fires, and will get its resolution. */
+  staysOpen?: boolean
 }>
 
 export type Decision =
@@ -55,7 +55,7 @@ export function decide(view: DecisionView): Decision {
   if (firstReason === 'none') return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')
   if (firstReason === 'held') return end('earlier', 'changes since this peer began to wait follow at the next flush')
   const kind = !sendResolved && hashesOf(snapshot).firing.length === 0 ? 'record' : 'send'
-  return { kind, reason: reason === 'all alerts resolved' && view.staysFiring === true ? 'some alerts resolved' : reason }
+  return { kind, reason: reason === 'all alerts resolved' && view.staysOpen === true ? 'some alerts resolved' : reason }
 }
 
 function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionView, snapshot: GroupSnapshot): NotificationReason | 'held' {

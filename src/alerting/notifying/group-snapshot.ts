@@ -31,6 +31,8 @@ export type GroupSnapshot = Readonly<{
   notifiable: readonly Alert[]
   /** Silenced alerts whose resolution is sent all the same, to the receivers that were notified of them: see `forReceiver`. */
   followed: readonly Alert[]
+  /** The followed alerts that fire and are acknowledged. They keep the receiver's incident open. */
+  acknowledged: readonly Alert[]
   /** Ids of the acknowledgements to expire. */
   endedAcknowledgements: readonly string[]
   /** The latest `refiredAtMs` of the notifiable alerts that fire, as `silencesOf` returns it. */
@@ -63,6 +65,7 @@ export function snapshotOf(
   const muted: AlertIdentity[] = []
   const notifiable: Alert[] = []
   const followed: Alert[] = []
+  const acknowledged: Alert[] = []
   const endedAcknowledgements: string[] = []
   let refiredAtMs = 0
   const { by: mutedBy, reason: muteReason } = timeMute(group.route, intervals, nowMs)
@@ -73,6 +76,7 @@ export function snapshotOf(
     if (mutedBy.length === 0 && (isAcknowledged || (sendsSilencedResolved && by.length > 0))) {
       followed.push(alert)
       if (isResolved(alert, nowMs)) continue
+      if (isAcknowledged) acknowledged.push(alert)
     }
     const inhibition = inhibitor.inhibitionOf(identity, nowMs)
     if (inhibition !== null) inhibited.push({ alert: identity, by: inhibition })
@@ -89,6 +93,7 @@ export function snapshotOf(
     monotonicMs: Math.floor(monotonicMs),
     notifiable,
     followed,
+    acknowledged,
     endedAcknowledgements,
     refiredAtMs,
     resolved: alerts.filter((alert) => isResolved(alert, nowMs)),
@@ -102,14 +107,15 @@ export function snapshotOf(
 
 /**
  * The snapshot for a receiver that believes these alerts to be firing. The resolutions of such followed alerts become notifiable. Those
- * that still fire remain in `followed`: they cause no notification, but keep the group from being resolved.
+ * that still fire remain in `followed`, and cause no notification.
  */
 export function forReceiver(snapshot: GroupSnapshot, notified: Iterable<bigint>): GroupSnapshot {
   if (snapshot.followed.length === 0) return snapshot
   const hashes = new Set(notified)
   const known = snapshot.followed.filter(({ identity }) => hashes.has(identity.hash))
   const { resolved = [], firing = [] } = Object.groupBy(known, (alert) => (isResolved(alert, snapshot.atMs) ? 'resolved' : 'firing'))
-  return { ...snapshot, notifiable: [...snapshot.notifiable, ...resolved].sort(compareAlerts), followed: firing }
+  const acknowledged = snapshot.acknowledged.filter(({ identity }) => hashes.has(identity.hash))
+  return { ...snapshot, acknowledged, notifiable: [...snapshot.notifiable, ...resolved].sort(compareAlerts), followed: firing }
 }
 
 /**

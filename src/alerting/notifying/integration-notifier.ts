@@ -130,7 +130,8 @@ export class IntegrationNotifier {
         const snapshot = (round.snapshot = forReceiver(latest, known))
         const staysFiring = snapshot.followed.length > 0
         const settings = { sendResolved: receiver.sendResolved, repeatIntervalMs, isBackup: first !== second && peer.sharesAlerts === true }
-        const decision = decide({ first: forReceiver(first, known), snapshot, entry, unsure, attempts, staysFiring, ...settings })
+        const staysOpen = snapshot.acknowledged.length > 0
+        const decision = decide({ first: forReceiver(first, known), snapshot, entry, unsure, attempts, staysOpen, ...settings })
         if (decision.kind === 'hold') {
           this.#note(group, name, snapshot, 'held', unconfirmed)
           await this.#keepInLog(group, entry, staysFiring)
@@ -284,11 +285,13 @@ export class IntegrationNotifier {
   #recordInLog({ key, route }: AlertGroup, receiver: NotifiedReceiver, snapshot: GroupSnapshot, data: ReceiverData): Promise<void> {
     const { log, mutedInLog = false } = this.#deps
     const { firing, resolved } = hashesOf(snapshot)
+    // See `openHashes`
+    const leftOut = new Set(snapshot.followed).difference(new Set(snapshot.acknowledged))
     const entry = {
       groupKey: key,
       receiver,
       firing: BigUint64Array.from([...firing, ...snapshot.followed.map(({ identity }) => identity.hash)]),
-      resolved: BigUint64Array.from(resolved),
+      resolved: BigUint64Array.from([...resolved, ...Array.from(leftOut, ({ identity }) => identity.hash)]),
       data,
       ...(mutedInLog && { muted: mutedHashes(snapshot) }),
     }
@@ -382,10 +385,10 @@ export class IntegrationNotifier {
   }
 }
 
-/** A notification with only resolved alerts closes the receiver's incident, so it also gets the followed alerts that still fire. */
-function alertsToSend({ notifiable, followed, atMs }: GroupSnapshot): readonly Alert[] {
-  if (followed.length === 0 || notifiable.some((alert) => !isResolved(alert, atMs))) return notifiable
-  return [...notifiable, ...followed].sort(compareAlerts)
+/** A notification with only resolved alerts closes the receiver's incident, so it also gets the acknowledged alerts that still fire. */
+function alertsToSend({ notifiable, acknowledged, atMs }: GroupSnapshot): readonly Alert[] {
+  if (acknowledged.length === 0 || notifiable.some((alert) => !isResolved(alert, atMs))) return notifiable
+  return [...notifiable, ...acknowledged].sort(compareAlerts)
 }
 
 function asksForPause({ retry, waitMs, reason }: Extract<SendResult, { kind: 'failed' }>): boolean {

@@ -38,7 +38,8 @@ export function reasonToNotify(
   options: Readonly<{ sendResolved: boolean; repeatIntervalMs: number; monotonicMs: number }>,
 ): NotificationReason {
   if (last === null) return firing.length > 0 ? 'first notification' : 'none'
-  if (!isSubset(firing, last.firing)) return last.firing.length === 0 ? 'first notification' : 'new alerts added'
+  const open = openHashes(last)
+  if (!isSubset(firing, open)) return open.length === 0 ? 'first notification' : 'new alerts added'
   // Only alerts that the receiver believes to be firing count: another peer may have sent their end and then another notification, whose
   // entry no longer shows that end.
   const isEnd = meets(resolved, last.firing)
@@ -47,6 +48,16 @@ export function reasonToNotify(
   if (firing.length === 0) return isEnd ? 'all alerts resolved' : 'none'
   if (options.sendResolved && isEnd) return 'some alerts resolved'
   return last.sentMonotonicMs < options.monotonicMs - options.repeatIntervalMs ? 'repeat interval elapsed' : 'none'
+}
+
+/**
+ * The alerts that need no further page. With --silences.send-resolved, an entry lists a silenced alert that its notification has left out
+ * as both firing and resolved: the receiver still gets its resolution, but it pages again when its silence ends, as in Alertmanager.
+ */
+export function openHashes({ firing, resolved }: Pick<LastNotification, 'firing' | 'resolved'>): BigUint64Array {
+  if (resolved.length === 0) return firing
+  const closed = new Set(resolved)
+  return firing.filter((hash) => !closed.has(hash))
 }
 
 function isSubset(hashes: readonly bigint[], of: BigUint64Array): boolean {

@@ -353,7 +353,7 @@ describe('the acknowledged incident', () => {
 
 it.each([
   [[], ['resolved: -b']],
-  [['--silences.send-resolved'], ['firing: a -b', 'resolved: -a']],
+  [['--silences.send-resolved'], ['resolved: -b', 'resolved: -a']],
 ])('with the flags %j, silenced alerts end as %j', async (flags, expected) => {
   const world = await open({ flags })
   await world.silence('c')
@@ -367,6 +367,21 @@ it.each([
     pages.push(...(await world.pages(12)))
   }
   expect([pages, world.active()]).toEqual([expected, [2]])
+})
+
+describe.each([[[]], [['--silences.send-resolved']]])('with the flags %j, the end of a silence', (flags) => {
+  it.each([
+    ['pages if the group was resolved meanwhile', (world) => world.resolve('b'), ['resolved: -b', 'firing: a']],
+    ['pages if a notification has left the alert out', (world) => world.fire('c'), ['firing: b c', 'firing: a b c']],
+    ['changes nothing otherwise', () => {}, []],
+  ])('%s', async (_, change, expected) => {
+    const world = await open({ flags })
+    world.fire('a', 'b')
+    expect(await world.pages(2)).toEqual(['firing: a b'])
+    await world.silence('a', { endsAtMs: world.clock.nowMs() + 3 * minuteMs })
+    change(world)
+    expect(await world.pages(6)).toEqual(expected)
+  })
 })
 
 it('the flag does not follow an alert that is only inhibited', () => {
