@@ -8,6 +8,7 @@ import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.
 import { gossipGauges } from '../../cluster/gossip/metrics.ts'
 import { newName } from '../../cluster/gossip/peer.ts'
 import type { DurableAlerts } from '../../src/alerting/alerts/durable-alerts.ts'
+import { confirmationMsMax } from '../../src/alerting/notifying/unconfirmed.ts'
 import { lonePeer, type Member, type Peer } from '../../src/alerting/shared-state.ts'
 import type { GossipedState } from '../../src/alerting/state-options.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -33,6 +34,8 @@ export type EmbeddedPeerDependencies = Readonly<{
 const pollEveryMs = 1_000
 /** If no poll ran for this long, the process was suspended or its clock was set. */
 const stallMs = 3_000
+/** After a shorter stall, rules do not send their alerts again, so waiting for a confirmation would only delay pages. */
+const freezeMs = 60_000
 /** Exchanging all states can itself stall an overloaded node, so it follows only one stall in this time. */
 const reconnectEveryMs = 60_000
 /** How long notifications wait for nodes that do not respond. */
@@ -55,6 +58,9 @@ export class EmbeddedPeer implements Peer {
   #notBeforeMs: number
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
   #reconnectedMs = -Infinity
+  #resumedMs: number
+  /** On the monotonic clock. */
+  #confirmingUntilMs = Infinity
   #areRulesRunning = false
   #absent = ''
 
@@ -62,7 +68,7 @@ export class EmbeddedPeer implements Peer {
     const { gossip, hive, clock, random } = deps
     this.#deps = deps
     this.name = gossip.name || (hive === null ? '' : newName(clock.nowMs(), random))
-    this.#polledMs = clock.nowMs()
+    this.#polledMs = this.#resumedMs = clock.nowMs()
     this.#polledMonotonicMs = this.#settlingSinceMs = clock.monotonicMs()
     this.#notBeforeMs = deps.lacksAlerts ? Infinity : 0
   }
@@ -83,6 +89,7 @@ export class EmbeddedPeer implements Peer {
 
   rulesStarted(evaluationIntervalMs: number): void {
     this.#areRulesRunning = true
+    this.#confirmingUntilMs = this.#deps.clock.monotonicMs() + confirmationMsMax
     if (this.#deps.lacksAlerts) this.#notBeforeMs = this.#deps.clock.monotonicMs() + settleMsMax + evaluationIntervalMs
     this.#alerts?.renew()
     this.#poll()
@@ -94,9 +101,13 @@ export class EmbeddedPeer implements Peer {
     return Promise.all([this.#settling?.promise, this.#deps.gossip.settled]).then(() => {})
   }
 
-  #hasStalled(): boolean {
+  get resumedMs(): number | undefined {
+    return this.#deps.clock.monotonicMs() < this.#confirmingUntilMs ? this.#resumedMs : undefined
+  }
+
+  #hasStalled(forMs = stallMs): boolean {
     const { clock } = this.#deps
-    return Math.max(clock.nowMs() - this.#polledMs, clock.monotonicMs() - this.#polledMonotonicMs) > stallMs
+    return Math.max(clock.nowMs() - this.#polledMs, clock.monotonicMs() - this.#polledMonotonicMs) > forMs
   }
 
   #poll(): void {
@@ -104,6 +115,10 @@ export class EmbeddedPeer implements Peer {
     const { clock } = this.#deps
     const [alerts, hive, nowMs] = [this.#alerts!, this.#hive, clock.monotonicMs()]
     const hasStalled = this.#hasStalled()
+    if (this.#hasStalled(freezeMs)) {
+      this.#resumedMs = clock.nowMs()
+      this.#confirmingUntilMs = nowMs + confirmationMsMax
+    }
     this.#polledMs = clock.nowMs()
     this.#polledMonotonicMs = nowMs
     this.#timer.cancel()

@@ -100,6 +100,8 @@ export interface Peer {
   turns?(): number
   /** Whether all members have the same alerts. Default: that depends on the senders. */
   readonly sharesAlerts?: boolean
+  /** While the server's rules may still confirm the stored alerts: when it started, or resumed after a freeze. */
+  readonly resumedMs?: number | undefined
   /** Announces to the other peers that this one leaves, and closes. */
   close(): Promise<void>
 }

@@ -37,7 +37,7 @@ export type PipelineDependencies = Readonly<{
   logger: Logger
   metrics: NotificationMetrics
   log: NotificationLog
-  peer: Pick<Peer, 'position' | 'turns' | 'sharesAlerts' | 'settled' | 'members'>
+  peer: Pick<Peer, 'position' | 'turns' | 'sharesAlerts' | 'settled' | 'members' | 'resumedMs'>
   /** How long this peer waits for each peer before it. */
   peerTimeoutMs: number
   /** Absent without peers. */

@@ -13,7 +13,8 @@ import type { AlertGroup } from '../routing/alert-group.ts'
 import { Ending } from './ending.ts'
 import { snapshotOf, mutedHashes, timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
 import { turnMs, type PipelineDependencies } from './dependencies.ts'
-import { logKeepMs } from './reason.ts'
+import { logKeepMs, openHashes } from './reason.ts'
+import { awaitedAlerts } from './unconfirmed.ts'
 import { nameOf, IntegrationNotifier, type RouteLabels } from './integration-notifier.ts'
 
 /** Options from the configuration. */
@@ -22,6 +23,8 @@ export type PipelineOptions = Muting &
     receivers: ReadonlyMap<string, readonly Receiver[]>
     routeLabels: RouteLabels
   }>
+
+const confirmationPollMs = 1_000
 
 const mayNotify = ({ notifiable, followed }: GroupSnapshot): boolean => notifiable.length > 0 || followed.length > 0
 
@@ -100,6 +103,11 @@ export class Pipeline {
     await this.#ending.orLeaving(peer.settled)
     if (this.#ending.isLeaving) return
     this.chooseKey(group)
+    while (this.#awaitsRules(group)) {
+      await this.#ending.sleep(confirmationPollMs)
+      await this.#ending.orLeaving(peer.settled)
+      if (this.#ending.isLeaving) return
+    }
     const first = this.#snapshot(group)
     this.#reportSuppressed(first)
     this.#deps.incidents?.suppressed(group, first)
@@ -131,6 +139,21 @@ export class Pipeline {
     group.forget(gone)
     if (group.size === 0) for (const receiver of this.#receiversOf(group)) this.#notifier.forget(group, receiver)
     for (const alert of gone) events?.record(alertResolved(group, alert, second.atMs))
+  }
+
+  /** Whether the group waits for rules to confirm stored alerts. Records that as a decision. */
+  #awaitsRules(group: AlertGroup): boolean {
+    const { clock, decisions, log, peer } = this.#deps
+    const { resumedMs } = peer
+    if (resumedMs === undefined) return false
+    const entries = this.#receiversOf(group).map((receiver) => log.lookUp(group.key, nameOf(group, receiver)))
+    const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
+    const isNotified = ({ identity }: Alert): boolean => notified.every((hashes) => hashes.has(identity.hash))
+    const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs())
+    const awaited = awaitedAlerts(snapshot, { route: group.route, resumedMs, isNotified }, this.#options).map(({ identity }) => identity)
+    if (awaited.length > 0)
+      decisions.note(group.key, 'held', snapshot.atMs, awaited, 'muted before the downtime, and not yet confirmed by its rule')
+    return awaited.length > 0
   }
 
   /**

@@ -1,0 +1,28 @@
+// An alert may end while its server is down. If it was muted until then, and its silence or time interval has ended too, the stored alert
+// would page for an outage that is over. So its group waits until the rule has confirmed or resolved the alert.
+//
+// A stored alert that was not muted does not wait: its page was due, and only the stop has interrupted it.
+import { isResolved, type Alert } from '../alerts/alert.ts'
+import type { Route } from '../routing/route.ts'
+import { timeMute, type GroupSnapshot, type Muting } from './group-snapshot.ts'
+
+/** The longest warm-up of rules, and an evaluation at the default interval. After that, an unconfirmed alert pages. */
+export const confirmationMsMax = 200_000
+
+/**
+ * The alerts that the group waits for. None if another alert is to be paged, which must not be delayed.
+ * @param resumedMs when the server started, or resumed after a freeze.
+ */
+export function awaitedAlerts(
+  { notifiable, atMs }: GroupSnapshot,
+  { route, resumedMs, isNotified }: Readonly<{ route: Route; resumedMs: number; isNotified: (alert: Alert) => boolean }>,
+  { silences, intervals }: Muting,
+): readonly Alert[] {
+  const isAwaited = ({ origin, identity }: Alert): boolean =>
+    origin !== undefined &&
+    origin.seenAtMs < resumedMs &&
+    (timeMute(route, intervals, origin.seenAtMs).by.length > 0 ||
+      silences.matching(identity.labels, true).some(({ endsAtMs }) => origin.seenAtMs < endsAtMs && endsAtMs <= atMs))
+  const unnotified = notifiable.filter((alert) => !isResolved(alert, atMs) && !isNotified(alert))
+  return unnotified.every(isAwaited) ? unnotified : []
+}
