@@ -84,6 +84,8 @@ export type HistoryStatus = Readonly<{
   deletions: readonly Deletion[]
   unprovenDeletions: readonly Deletion[]
   unlisted: readonly Unlisted[]
+  /** The servers of the last list, which may be that of an earlier run; null if there is none. */
+  lastSources: readonly SourceExtent[] | null
   /** The servers with blocks in the bucket, and how this one is identified among them. */
   sources: readonly SourceExtent[]
   identity: HistoryIdentity
@@ -438,6 +440,7 @@ export class History {
       ownBlocks: this.#ownBlocks(),
       ...this.#deletionsForStorage(),
       unlisted: this.#unlisted(),
+      lastSources: this.#servers?.extents ?? null,
       sources: this.#reader.extents(),
       identity: this.#identity,
       cachedBytes: this.#files.bytes,

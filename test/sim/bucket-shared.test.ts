@@ -37,6 +37,13 @@ describe('rules', () => {
     expect(String(await eu.ruleCount('a{cluster="us"}').catch(String))).toContain('the bucket is away')
   })
 
+  it('do not need a bucket that has never been listed, although queries warn', async () => {
+    const server = await Scraped.server(Object.assign(newStore(), { isAway: true }))
+    await server.scrape(3)
+    expect(await server.ruleCount()).toEqual([server.written])
+    expect(String(await server.count())).toContain('the bucket is away')
+  })
+
   it('read the blocks from which a compactor has removed the replica label', async () => {
     const pair = await Scraped.server()
     await pair.scrape(3)

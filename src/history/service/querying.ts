@@ -20,6 +20,7 @@ import type { BucketOptions, LeafOverlay, QueryRequest } from '../../storage/sha
 import type { HistoryClient } from './client.ts'
 import { stepsWithin, type Resolution } from './leaf-selector.ts'
 import type { HistoryCalls, HistoryLeaf, LocalStorage, QueryScope, SeriesRequest } from './protocol.ts'
+import { scopeOfRule } from './read-scope.ts'
 import { before, difference, intersection, rangeOf, touches, union } from '../ranges.ts'
 import type { HistoryStatus } from '../history.ts'
 
@@ -85,7 +86,7 @@ export class HistoryQueries {
   }
 
   async stage(leaves: readonly Leaf[], query: QueryRequest): Promise<HistoryStage> {
-    const scope = await this.#scope(query.bucket)
+    const scope = await this.#scope(query.bucket, query.form)
     const isRule = query.bucket?.isRule === true && !this.#deps.rulesReadOthers
     const { own, always, fillable } = this.#times(scope, query.form)
     const readsBucket = (leaf: Leaf): boolean =>
@@ -127,7 +128,7 @@ export class HistoryQueries {
 
   /** The time from which a query's leaves read only the storage, according to the last listing of the bucket. */
   async unreadFromMs(query: QueryRequest): Promise<number> {
-    const scope = await this.#scope(query.bucket)
+    const scope = await this.#scope(query.bucket, query.form)
     const { always, fillable } = this.#times(scope, query.form)
     return largest([...always, ...fillable].map(({ endMs }) => endMs + 1))
   }
@@ -228,8 +229,9 @@ export class HistoryQueries {
     }
   }
 
-  async #scope(options: BucketOptions | undefined): Promise<ReadScope> {
+  async #scope(options: BucketOptions | undefined, form?: QueryRequest['form']): Promise<ReadScope> {
     const scope = await this.#deps.scope()
+    if (options?.isRule === true && form === 'vector') return scopeOfRule(scope, this.#deps.client.status!)
     return options?.replicaLabels === undefined ? scope : { ...scope, replicaLabels: options.replicaLabels }
   }
 

@@ -6,8 +6,9 @@ import { largest, smallest } from '../../base/extremes.ts'
 import type { TimeRange } from '../cover.ts'
 import { uncoveredBy, type LocalBlock } from '../coverage.ts'
 import type { HistoryStatus } from '../history.ts'
-import { before, difference, intersection } from '../ranges.ts'
+import { before, difference, intersection, union } from '../ranges.ts'
 import type { ReadScope } from '../reading.ts'
+import { kindOf } from '../sources.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { blockHints } from '../../tsdb/block/meta.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
@@ -38,6 +39,21 @@ export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope
       kept = { scope: await scopeOf(coverage, status, deps), sinceMs, inputs }
     return kept.scope
   }
+}
+
+/**
+ * The scope of a rule. Without a list of the bucket, a query warns of all blocks that might exist. A rule would fail, and its alerts would
+ * not page. So it does without the bucket, except where an earlier list or the coverage shows samples that the storage lacks.
+ */
+export function scopeOfRule(scope: ReadScope, { listedMs, trouble, lastSources, identity }: HistoryStatus): ReadScope {
+  if (listedMs !== null) return scope
+  const { isUnrecorded = false, localFromMs = scope.ownUntilMs, covered = [], downtime = [] } = scope
+  if (!isUnrecorded) return { ...scope, covered: union([...covered, ...downtime]) }
+  const ownUntilMs = Math.min(scope.ownUntilMs, localFromMs)
+  // The first list is worth waiting for, because an empty disk may have replaced one with a long history
+  if (lastSources === null && trouble === null) return { ...scope, ownUntilMs }
+  const uploaded = (lastSources ?? []).filter(({ labels }) => kindOf(labels, identity) !== 'other')
+  return { ...scope, ownUntilMs, covered: difference(before(ownUntilMs), uploaded) }
 }
 
 /** −∞ if there is none. */
