@@ -8,7 +8,6 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry } from '../../src/base/metrics.ts'
 import type { Tracer } from '../../src/base/span.ts'
 import type { Appender } from '../../src/model/appender.ts'
-import { mergePairs } from '../../src/model/label-changes.ts'
 import { compareText } from '../../src/model/labels.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { PromqlFeatures } from '../../src/promql/ast.ts'
@@ -17,13 +16,12 @@ import { AlertMemory } from '../../src/rules/alert-memory.ts'
 import { EvaluationPlaces } from '../../src/rules/group-queries.ts'
 import { GroupState, groupKey } from '../../src/rules/group.ts'
 import { ruleSettings, type RuleEnvironment, type RuleStore, type StoredAlerts } from '../../src/rules/environment.ts'
-import type { GapEffects } from '../../src/rules/gap-effects.ts'
 import type { RuleFlags, RuleGroup, RuleManagerOptions } from '../../src/rules/options.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from '../../src/rules/querying.ts'
 import { addressSteps } from '../../src/rules/records.ts'
 import { openRules } from '../../src/rules/rule-state.ts'
 import { RuleMetrics } from '../../src/rules/rule-metrics.ts'
-import { groupPhaseMs, pathEndings, resourceFilePrefix, sharedFile } from '../../src/rules/slots.ts'
+import { groupPhaseMs, pathEndings, resourceFilePrefix, sharedFile, slotBefore } from '../../src/rules/slots.ts'
 import type { Pause, RuleGroupAddress } from '../../protocols/bus/control.ts'
 import type { RuleAddress } from '../../protocols/bus/rule-records.ts'
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
@@ -62,8 +60,9 @@ export type RuleManagerDependencies = Readonly<{
   /** Which groups belong to this node; default: all. */
   share?: WorkShare
   store: RuleStore
-  /** Default: samples have no gaps. */
-  gaps?: GapEffects
+  /** Both as in RuleEnvironment. */
+  warmUpAt?: RuleEnvironment['warmUpAt']
+  lookbackMs?: number
   /** Given if the process has an Alertmanager. */
   ownAlertmanager?: StoredAlerts
   /** Groups that users have paused; default: none. */
@@ -74,7 +73,7 @@ export type RuleManagerDependencies = Readonly<{
 const takeoverMs = 8_000
 /** How long an evaluation may continue when its group has moved to another node. */
 const movedWaitMs = 2_000
-const expiringEveryMs = 5_000
+const pollEveryMs = 5_000
 
 /** `actor` is null until the manager starts, because the schedule begins then. `state` is replaced after the machine has failed. */
 type Running = {
@@ -110,13 +109,13 @@ export class RuleManager {
   #options: RuleManagerOptions | null = null
   #namesakes: Namesakes = new Map()
   readonly #unshare: (() => void) | undefined
-  #expiring: Timer | null = null
+  #poll: Timer | null = null
   #isStarted = false
   #stopped = false
 
   constructor(deps: RuleManagerDependencies) {
     this.#deps = deps
-    const { query, batches, selectLast, appender, clock, logger, tracer, flags, features, share, store, gaps, ownAlertmanager } = deps
+    const { query, batches, selectLast, appender, clock, logger, tracer, flags, features, share, store, ownAlertmanager } = deps
     this.#environment = {
       query,
       ...(batches && { batch: batches.query, batchCostMax: batches.costMax }),
@@ -129,7 +128,8 @@ export class RuleManager {
       flags,
       features,
       store,
-      gaps,
+      warmUpAt: deps.warmUpAt,
+      lookbackMs: deps.lookbackMs,
       ownAlertmanager,
       nameOf: (group) => sharedName(group, this.#namesakes),
       nowMs: () => clock.nowMs(),
@@ -164,27 +164,33 @@ export class RuleManager {
   start(): void {
     this.#isStarted = true
     for (const group of this.#groups.values()) this.#run(group)
-    if (this.#expiring === null) this.#sendExpiringLater()
+    if (this.#poll === null) this.#pollLater()
     this.#selectors?.start()
   }
 
-  /** Periodically resends alerts that are about to expire, because an evaluation may wait for other nodes or its slot for that long. */
-  #sendExpiringLater(): void {
+  /** Between slots, resends alerts that are about to expire, and runs the groups that a downtime has left without samples. */
+  #pollLater(): void {
     const { clock } = this.#deps
     const startMs = clock.monotonicMs()
     if (this.#stopped) return
-    this.#expiring = clock.after(expiringEveryMs, () => {
+    this.#poll = clock.after(pollEveryMs, () => {
       // Nothing is resent after this node has stalled, because another node may have resolved the alerts meanwhile.
-      if (clock.monotonicMs() - startMs < 2 * expiringEveryMs) for (const { state } of this.#groups.values()) state.sendExpiring()
-      this.#sendExpiringLater()
+      if (clock.monotonicMs() - startMs < 2 * pollEveryMs) for (const { state } of this.#groups.values()) state.sendExpiring()
+      for (const group of this.#groups.values()) void this.#runIfMissed(group)
+      this.#pollLater()
     })
+  }
+
+  async #runIfMissed({ state, actor }: Running): Promise<void> {
+    const slotMs = slotBefore(this.#deps.clock.nowMs(), state.intervalMs, actor?.snapshot()?.context.phaseMs ?? 0)
+    if (await state.hasMissed(slotMs)) actor?.send({ type: 'evaluate', done: () => {} })
   }
 
   /** Stops all groups, and cancels running queries. No staleness markers are written, because the series continue after a restart. */
   stop(): Promise<void> {
     this.#stopped = true
     this.#unshare?.()
-    this.#expiring?.cancel()
+    this.#poll?.cancel()
     this.#selectors?.stop()
     for (const timer of this.#leaving) timer.cancel()
     this.#leaving.clear()
@@ -267,7 +273,7 @@ export class RuleManager {
     if (prepared === null) return
     const { wanted, namesakes, addresses } = prepared.value
     this.#namesakes = namesakes
-    if (options !== this.#options) this.#configure(options, addresses)
+    if (options !== this.#options) this.#deps.store.records.configure(addresses)
     this.#options = options
     Object.assign(this.#environment.settings, ruleSettings(options.externalLabels, options.queryOffsetMs))
     this.#release((group) => configured.has(groupKey(group)) && !wanted.has(groupKey(group)))
@@ -324,21 +330,6 @@ export class RuleManager {
       wanted.set(key, { definition, isTakenOver, state: rules && new GroupState(group, intervalMs, mayHaveRun, this.#environment, rules) })
     }
     return { wanted, namesakes, addresses }
-  }
-
-  /** Passes the rules of all groups to the parts that must know those of other nodes too. */
-  #configure({ groups, ...defaults }: RuleManagerOptions, addresses: readonly RuleAddress[]): void {
-    const { store, gaps } = this.#deps
-    store.records.configure(addresses)
-    gaps?.configure(
-      groups.flatMap((group) => {
-        const [intervalMs, queryOffsetMs] = [group.intervalMs ?? defaults.intervalMs, group.queryOffsetMs ?? defaults.queryOffsetMs]
-        const schedule = { owner: group.owner ?? [], intervalMs, queryOffsetMs, phaseMs: this.#phaseMs(group, intervalMs) }
-        return group.rules
-          .filter(({ kind }) => kind === 'record')
-          .map((options) => ({ options, labels: mergePairs(group.labels, options.labels), ...schedule }))
-      }),
-    )
   }
 
   #phaseMs({ file, name }: RuleGroup, intervalMs: number): number {

@@ -66,6 +66,8 @@ export type RecordEntry = RuleAddress &
     version: number
     /** A packed RuleRecord. Only the node that evaluates the rule unpacks it. */
     body: Uint8Array
+    /** Of a recording rule: queries before this time lack some of its samples. Release 0.5 neither sets nor reads it. */
+    incompleteUntilMs?: number
   }>
 
 export type Period = readonly [startMs: number, endMs: number]
@@ -73,7 +75,7 @@ export type UptimeEntry = Readonly<{
   kind: 'uptime'
   /** When some server was scraping, in order. */
   periods: readonly Period[]
-  /** The parts of earlier periods that came again, or will, because the sender's clock was set back. */
+  /** The parts of earlier periods that came again, or will, because the sender's clock was set back. Only the sender uses them. */
   repeated: readonly Period[]
   /** When samples last came by remote write or OTLP. */
   receivedMs: number

@@ -75,6 +75,8 @@ export type RuleGroupStatus = Readonly<{
   lastEvaluationMs: number
   /** The end of a pause; undefined if the group is not paused. */
   pausedUntilMs?: number
+  /** Until then, alerts from before a downtime cannot end; undefined if there is no such warm-up. */
+  warmUpUntilMs?: number
   /** Both as in RuleGroup. Release 0.2 omits them. */
   owner?: Labels
   saved?: SavedGroupAddress

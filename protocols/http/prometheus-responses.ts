@@ -133,6 +133,8 @@ export type RulesData = Readonly<{
     lastEvaluation: string
     /** An extension of Promhive, only for paused groups. */
     pausedUntil?: string
+    /** Until then, alerts from before a downtime cannot end. */
+    warmUpUntil?: string
     /** Extensions of Promhive: the labels of the only series that the group reads and writes; and where it was saved by API. */
     owner?: LabelMap
     saved?: SavedGroupAddress

@@ -21,7 +21,7 @@ export type RuleStoreDependencies = Readonly<{
   disk: Disk
   logger: Logger
   dataDirectory: string
-  hive: Readonly<{ membership: Pick<Membership, 'table' | 'isIsolated'>; gossip: GossipHive }> | null
+  hive: Readonly<{ membership: Pick<Membership, 'table' | 'isIsolated' | 'clocks'>; gossip: GossipHive }> | null
   incidents?: RuleRecorder | undefined
   /** Whether remote write or OTLP is accepted. */
   hasReceivers: boolean
@@ -62,6 +62,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #state: 'discovering' | 'working' | 'ended' = 'discovering'
   /** The last poll, by both clocks, because the monotonic one stops while a machine sleeps. */
   #polled = { wallMs: -Infinity, monotonicMs: -Infinity }
+  /** At the last poll. */
+  #hadWrongClock = false
   /** These are on the monotonic clock. */
   #startedMs = 0
   #publishedMs = -Infinity
@@ -105,14 +107,19 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#poll()
   }
 
+  /** Such a node stores no samples. If it recorded its times as work, they would seem to come again once its clock is corrected. */
+  get #hasWrongClock(): boolean {
+    return (this.#deps.hive?.membership.clocks.problem ?? null) !== null
+  }
+
   get #isWorking(): boolean {
-    const isStoring = this.#deps.clock.monotonicMs() - this.#refusedMs > refusedMsMax
+    const isStoring = this.#deps.clock.monotonicMs() - this.#refusedMs > refusedMsMax && !this.#hasWrongClock
     return this.#state === 'working' && isStoring && this.#deps.hive?.membership.isIsolated !== true && this.#peer?.isMember !== false
   }
 
   whenCurrent(): Promise<void> | undefined {
     // After a stall, an evaluation may be due before the next poll
-    if (this.#timer !== null && (this.#hasStalled() || this.#state === 'discovering')) this.#poll()
+    if (this.#timer !== null && (this.#hasStalled() || this.#state === 'discovering' || this.#hadWrongClock)) this.#poll()
     return this.#exchanging
   }
 
@@ -166,7 +173,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
       if (entry.kind === 'record' && this.records.merge(entry)) void this.#open().append(new Uint8Array(whole))
       if (entry.kind !== 'uptime') return
       this.uptime.merge(entry)
-      if (entry.isWorking) this.uptime.extend(entry.periods.at(-1)?.[1])
+      if (entry.isWorking && !this.#hasWrongClock) this.uptime.extend(entry.periods.at(-1)?.[1])
     })
   }
 
@@ -228,6 +235,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#timer = clock.after(pollEveryMs, () => this.#poll())
     if (this.#state === 'discovering' && (hasTargets() || monotonicMs - this.#startedMs >= discoveryMsMax)) this.#state = 'working'
     if (this.#isWorking) this.uptime.extend()
+    this.#hadWrongClock = this.#hasWrongClock
     if (hasStalled) this.resumedMs = wallMs
     if (hasStalled && this.#peer !== null) this.#exchanging ??= this.#exchange(this.#peer)
     this.#peer?.poll()

@@ -22,7 +22,7 @@ import { mergePairs, overrideLabels } from '../model/label-changes.ts'
  *                 not in the result: forgotten   not in the result ▼
  *                                                           inactive: kept and sent as resolved for 15 minutes
  *
- * A result can also leave an alert unknown: when samples cannot be read, or a downtime has left a gap in them. An unknown alert keeps its
+ * A result can also leave an alert unknown: when samples cannot be read, or a result during a warm-up lacks it. An unknown alert keeps its
  * state. It neither resolves nor comes closer to firing, and does not count against the limit.
  *
  * If the rule lacks memory, it forgets resolved alerts that were sent, then shortens annotations, and only then drops new alerts.
@@ -45,8 +45,8 @@ export type AlertEvaluation = TextEvaluation &
     queryOffsetMs: number
     /** Whether each element of an incomplete result would also be in the complete one (partial-data.ts). */
     isSureWhereSeen: boolean
-    /** How gaps in the samples affect the result (gap-effects.ts). Default: there are none. */
-    gaps?: Readonly<{ unknownUnlessSeenAfterMs: () => number; mayCauseAlerts: () => boolean }> | undefined
+    /** During a warm-up: alerts that began before this time cannot end. */
+    keepsBeforeMs?: number | undefined
     /** The time that this evaluation stands for. Default: all since the last one. */
     intervalMs?: number
     /** 0 = none. */
@@ -91,21 +91,19 @@ export class AlertingRule {
    * or over `limit` (all alerts are dropped).
    */
   async evaluate(vector: QueryVector, evaluation: AlertEvaluation): Promise<void> {
-    const { timeMs, limit, isSureWhereSeen, gaps, intervalMs = Infinity } = evaluation
+    const { timeMs, limit, isSureWhereSeen, intervalMs = Infinity } = evaluation
     const isPartial = vector.lacks !== undefined
     const { found, omissions } = await this.#alertsOf(isPartial && !isSureWhereSeen ? { ...vector, labels: [] } : vector, evaluation)
     this.omissions = omissions
     const elapsedMs = Math.max(0, Math.min(intervalMs, timeMs - this.slotMs))
     this.slotMs = timeMs
     if (found.size + this.active.size === 0 && omissions.dropped === 0) return
-    const isDoubtful = found.size > 0 && gaps?.mayCauseAlerts() === true
-    const unknownMs = isPartial || isDoubtful ? Infinity : (gaps?.unknownUnlessSeenAfterMs() ?? -Infinity)
     for (const [key, alert] of found) {
       const known = this.active.get(key)
-      if (isDoubtful && known?.state !== 'firing') found.delete(key)
-      else if (known !== undefined && known.state !== 'inactive') {
+      if (known !== undefined && known.state !== 'inactive') {
+        // An Alertmanager may have let the alert expire, or be waiting for its confirmation
+        if ((known.validUntilMs ?? Infinity) <= timeMs || known.seenAtMs < (known.lastSentAtMs ?? -Infinity)) known.lastSentAtMs = null
         Object.assign(known, { seenAtMs: timeMs, value: alert.value, annotations: alert.annotations })
-        if ((known.validUntilMs ?? Infinity) <= timeMs) known.lastSentAtMs = null
       } else {
         this.active.set(key, known === undefined ? alert : { ...alert, replaced: known })
         this.changes++
@@ -116,7 +114,7 @@ export class AlertingRule {
       if (found.has(key)) {
         if (alert.keepFiringSinceMs !== null) this.changes++
         alert.keepFiringSinceMs = null
-      } else if (alert.state !== 'inactive' && alert.seenAtMs <= unknownMs) {
+      } else if (alert.state !== 'inactive' && (isPartial || isWarmingUp(alert, evaluation))) {
         this.#postpone(alert, elapsedMs, timeMs)
         continue
       } else if (!this.#keepsFiring(alert, timeMs)) {
@@ -371,6 +369,11 @@ export class AlertingRule {
     }
     return state
   }
+}
+
+/** An alert that seems to begin in the future is from before the clock was set back. */
+function isWarmingUp({ beganAtMs }: Alert, { keepsBeforeMs, timeMs }: AlertEvaluation): boolean {
+  return keepsBeforeMs !== undefined && (beganAtMs < keepsBeforeMs || beganAtMs > timeMs)
 }
 
 export function pendingAlert(labels: Labels, annotations: Labels, value: number, activeAtMs: number): Alert {

@@ -9,7 +9,6 @@ import { labelsMap } from '../template/alert-template.ts'
 import type { MapValue } from '../template/value.ts'
 import type { AlertMemory } from './alert-memory.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
-import type { GapEffects } from './gap-effects.ts'
 import type { EvaluationPlaces } from './group-queries.ts'
 import type { After } from './group-writes.ts'
 import type { RuleFlags, RuleGroup } from './options.ts'
@@ -17,6 +16,7 @@ import type { BatchFunction, QueryFunction, SelectLastFunction } from './queryin
 import type { RuleRecords } from './records.ts'
 import type { RuleMetrics } from './rule-metrics.ts'
 import type { Uptime } from './uptime.ts'
+import type { WarmUp } from './warm-up.ts'
 
 /** Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression, and `rule` names it (AlertOrigin). */
 export type NotifyFunction = (expr: string, alerts: readonly SentAlert[], rule: string) => void
@@ -76,8 +76,10 @@ export type RuleEnvironment = Readonly<{
   notify: NotifyFunction
   /** Default: rules keep no records. */
   store?: RuleStore
-  /** Default: samples have no gaps. */
-  gaps?: GapEffects | undefined
+  /** Default: there are no warm-ups. */
+  warmUpAt?: ((timeMs: number) => WarmUp | null) | undefined
+  /** That of queries. Default: 0. */
+  lookbackMs?: number | undefined
   ownAlertmanager?: StoredAlerts | undefined
   /** Names a group in the same way on all nodes. Default: by its file and name. */
   nameOf?: (group: RuleGroup) => string

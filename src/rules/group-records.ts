@@ -72,6 +72,7 @@ export class GroupRecords {
     if (rule.alerting !== null && this.#isOutdated({ slotMs: rule.alerting.slotMs, refreshMs: this.#refreshMs }))
       rule.alerting.active.clear()
     this.apply(rule, record.alerts.length > 0 && this.#isOutdated(record) ? { ...record, alerts: [] } : record)
+    rule.incompleteUntilMs = entry.incompleteUntilMs ?? 0
     // If the rule had a state of its own, the record lacks that
     const isSame = changesOf(rule) === 0 && saved === undefined && entry.place === address.place && entry.exprHash === address.exprHash
     this.#saved.set(rule, { entry, changes: isSame ? changesOf(rule) : -1, slotMs: record.slotMs })
@@ -81,7 +82,7 @@ export class GroupRecords {
     // A time in the future is from before the clock was set back, and must not hold back evaluations
     const aheadMs = slotMs - this.#environment.nowMs()
     const byMs = aheadMs > clockSetMs ? -aheadMs : 0
-    // Such alerts were seen before the step, so a gap since then may explain their absence
+    // Such alerts were seen before the step, so the next result that has them confirms them
     const moved = (alert: Alert): Alert => ({ ...shifted(alert, byMs), seenAtMs: alert.seenAtMs + byMs - this.#refreshMs })
     rule.alerting?.load(byMs === 0 ? alerts : alerts.map(moved), slotMs + byMs)
     rule.lackedMs = Math.max(rule.lackedMs, lackedMs + byMs)
@@ -100,7 +101,8 @@ export class GroupRecords {
     const bytes = saved?.entry.body.length ?? 0
     const pauseMs = bytes < largeBytes ? 0 : Math.min(this.#refreshMs, bytes / bytesPerMsMax)
     const mayWrite = Math.abs(slotMs - (saved?.slotMs ?? -Infinity)) >= pauseMs
-    if ((saved?.changes !== changesOf(rule) && mayWrite) || isDue) this.#write(rule, slotMs)
+    const concernsReaders = rule.incompleteUntilMs !== (saved?.entry.incompleteUntilMs ?? 0)
+    if ((saved?.changes !== changesOf(rule) && mayWrite) || isDue || concernsReaders) this.#write(rule, slotMs)
     this.#recordIncidents(rule)
   }
 
@@ -127,7 +129,7 @@ export class GroupRecords {
     const series = Float64Array.from(left.size === 0 ? written.hashes() : left.union(new Set(written.hashes())))
     const alerts = [...(alerting?.active.values() ?? [])]
     const record = { slotMs: alerting?.slotMs ?? slotMs, refreshMs: this.#refreshMs, lackedMs, alerts, series }
-    const entry = store.records.write(address, this.#idOf(rule), record)
+    const entry = store.records.write(address, this.#idOf(rule), record, rule.incompleteUntilMs)
     this.#saved.set(rule, { entry, changes: changesOf(rule), slotMs })
   }
 

@@ -6,13 +6,13 @@ import { finishSteps } from '../base/steps.ts'
 import { pathOf } from '../base/url-path.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
 import type { RuleEnvironment } from './environment.ts'
-import type { ScheduledRule } from './gap-effects.ts'
 import { clockSetMs, GroupRecords } from './group-records.ts'
 import { lastWrittenMs } from './last-slot.ts'
 import { endLeftSeries, writtenMatchers } from './left-series.ts'
 import { olderRecord } from './older-records.ts'
 import type { RuleGroup } from './options.ts'
 import type { QueryOrigin, QueryVector } from './querying.ts'
+import { afterMissingSample, incompleteInput, type IncompleteInput } from './recorded-inputs.ts'
 import { recordSamples } from './recording-rule.ts'
 import { limitProblems, openRules, statusOf, type Rule } from './rule-state.ts'
 import type { RuleSamples } from './samples.ts'
@@ -21,6 +21,7 @@ import { writeStale, type WrittenSeries } from './written-series.ts'
 import { restrictedTo } from './owner.ts'
 import { GroupQueries } from './group-queries.ts'
 import { GroupWrites } from './group-writes.ts'
+import { warmUpMarginMs, warmUpMsMax, type WarmUp } from './warm-up.ts'
 
 /** `file;name`: identifies a group in metrics, paging and reloads. */
 export function groupKey(group: Readonly<{ file: string; name: string }>): string {
@@ -32,7 +33,7 @@ const lateMsMax = 600_000
 
 /** One evaluation of a group. `samples` counts those of its rules. */
 type Evaluation = Readonly<{ slotMs: number; sampleMs: number; queries: GroupQueries; spans: Map<Rule, Span | null> }> & { samples: number }
-type RuleResult = Readonly<{ samples: RuleSamples; lacks: QueryVector['lacks'] }>
+type RuleResult = Readonly<{ samples: RuleSamples; lacks: QueryVector['lacks']; input: IncompleteInput | null }>
 
 /** A result that leaves all alerts unknown. */
 const noResult: QueryVector = { labels: [], values: new Float64Array(0), warnings: [], lacks: [] }
@@ -66,6 +67,8 @@ export class GroupState {
   readonly #searched = new Set<Rule>()
   /** Whether all shards responded in the last slot in which a heartbeat was evaluated. */
   #probe: Readonly<{ slotMs: number; canRead: boolean }> | null = null
+  /** The end of the last warm-up in which `hasMissed` has looked for samples. */
+  #checkedWarmUpMs = -Infinity
   #stopped = false
   readonly #abort = new AbortController()
 
@@ -258,6 +261,8 @@ export class GroupState {
     const started = monotonicMs()
     metrics.evaluations.labels(this.key).inc()
     const result = await this.#resultOf(rule, evaluation).catch((thrown: unknown) => this.#failed(rule, slotMs, thrown))
+    if (rule.alerting === null && result === undefined && !rule.isBroken)
+      rule.incompleteUntilMs = afterMissingSample(rule, evaluation.sampleMs, this.#environment.lookbackMs ?? 0)
     rule.alerting?.settleMemory()
     rule.evaluationMs = batchedMs + monotonicMs() - started
     metrics.observeEvaluation(rule.evaluationMs / 1000)
@@ -301,22 +306,15 @@ export class GroupState {
     if (code !== 'QUERY_CANCELED') this.#logger.warn(logFields, 'Evaluating rule failed')
   }
 
-  #scheduled({ options }: Rule): ScheduledRule {
-    return { options, owner: this.options.owner ?? [], intervalMs: this.intervalMs, queryOffsetMs: this.#queryOffsetMs() }
-  }
-
   #alertEvaluation(rule: Rule, slotMs: number): AlertEvaluation & Readonly<{ intervalMs: number }> {
-    const { flags, settings, metrics, monotonicMs, gaps } = this.#environment
+    const { flags, settings, metrics, monotonicMs } = this.#environment
     const { options, isSureWhereSeen } = rule
     return {
       timeMs: slotMs,
       intervalMs: this.intervalMs,
       queryOffsetMs: this.#queryOffsetMs(),
       isSureWhereSeen,
-      gaps: gaps && {
-        unknownUnlessSeenAfterMs: () => gaps.unknownUnlessSeenAfterMs(this.#scheduled(rule), slotMs),
-        mayCauseAlerts: () => gaps.mayCauseAlerts(this.#scheduled(rule), slotMs),
-      },
+      keepsBeforeMs: this.#keepsBeforeMs(rule, slotMs),
       limit: this.options.limit,
       externalLabels: settings.externalLabels,
       externalUrl: flags.externalUrl,
@@ -336,28 +334,31 @@ export class GroupState {
   }
 
   /** Turns the result of the rule's query into samples, and sends its alerts. Undefined if the rule has nothing to write in this slot. */
-  async #resultOf(rule: Rule, { slotMs, queries }: Evaluation): Promise<RuleResult | undefined> {
+  async #resultOf(rule: Rule, { slotMs, sampleMs, queries }: Evaluation): Promise<RuleResult | undefined> {
+    const { store, features } = this.#environment
     const { alerting } = rule
     const result = await queries.take(rule)
+    const input = incompleteInput(rule, this.options, store?.records.incompleteAt(sampleMs) ?? [], features)
     const doubt = alerting === null ? null : await this.#doubtOf(rule, slotMs)
     const vector = doubt === null ? result : { ...noResult, lacks: [doubt] }
-    const { lacks } = vector
     if (alerting === null) {
       // A partial sum would look complete
-      if (lacks !== undefined) throw new PromhiveError('UNAVAILABLE', `nothing is written: ${lacks.join('; ')}`)
+      if (vector.lacks !== undefined) throw new PromhiveError('UNAVAILABLE', `nothing is written: ${vector.lacks.join('; ')}`)
       const samples = recordSamples(rule.options.name, rule.labels, vector, this.options.limit, rule.about)
       rule.metadata = samples.metadata ?? rule.metadata
-      return { samples, lacks }
+      return { samples, lacks: undefined, input }
     }
+    const lacks = vector.lacks ?? (input === null ? undefined : [`the rule that records ${input.metric} cannot read its samples`])
     if (lacks !== undefined) rule.lackedMs = Math.max(rule.lackedMs, slotMs)
-    // series that recording rules could not write a moment ago are still missing, so the result counts as incomplete for two more intervals
-    const samples = await this.#updateAlerts(rule, this.#lackedLately(rule, slotMs) ? { ...vector, lacks: lacks ?? [] } : vector, slotMs)
-    return samples === null ? undefined : { samples, lacks }
+    const samples = await this.#updateAlerts(rule, vector, slotMs)
+    return samples === null ? undefined : { samples, lacks, input }
   }
 
   /** Why the result of an alerting rule says nothing, although its query has succeeded; null if it does. */
   async #doubtOf(rule: Rule, slotMs: number): Promise<string | null> {
     const { store, isMoving, selectLast, nowMs } = this.#environment
+    // The clock may have been set during the query
+    void store?.whenCurrent()
     const [, untilMs] = store?.uptime.repeated.find(([fromMs, toMs]) => nowMs() >= fromMs && slotMs <= toMs) ?? []
     if (untilMs !== undefined)
       return `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before`
@@ -397,11 +398,12 @@ export class GroupState {
     return alerting.samples()
   }
 
-  async #write(rule: Rule, { samples, lacks }: RuleResult, { slotMs, sampleMs }: Evaluation): Promise<void> {
+  async #write(rule: Rule, { samples, lacks, input }: RuleResult, { slotMs, sampleMs }: Evaluation): Promise<void> {
     const { appender, isMoving, nowMs } = this.#environment
     // another node may already have written samples of newer slots, so the samples of a slot that is evaluated late may be older than those
     const isLate = isMoving !== undefined && nowMs() - slotMs >= this.intervalMs
     const { refused } = await rule.written.write(samples, sampleMs, appender, isLate ? lateMsMax : 0)
+    if (rule.alerting === null) rule.incompleteUntilMs = input?.untilMs ?? 0
     const { message, isFailure } = limitProblems(rule, isMoving?.(this.options) === true ? '' : refused)
     rule.health = isFailure ? 'err' : 'ok'
     rule.lastError = message
@@ -414,13 +416,13 @@ export class GroupState {
 
   /** Does nothing until the rule has had a complete result. Rejects as the storage does. */
   async #endLeftSeries(rule: Rule, slotMs: number, sampleMs: number): Promise<void> {
-    const { selectLast: select, appender, gaps } = this.#environment
+    const { selectLast: select, appender } = this.#environment
     const left = rule.left.difference(new Set(rule.written.hashes()))
     // A repeated slot may have another result, and the previous owner's sample then takes the place of this node's marker
     if (slotMs > rule.loadedMs) rule.left = left
     if (left.size === 0 || this.#stopped) return
-    // An alerting rule goes on writing the series of unknown alerts, but a recording rule may lack some because of a gap
-    if (rule.alerting === null && (gaps?.unknownUnlessSeenAfterMs(this.#scheduled(rule), slotMs) ?? -Infinity) > -Infinity) return
+    // An alerting rule goes on writing the series of unknown alerts, but a recording rule may lack some during a warm-up
+    if (rule.alerting === null && this.#warmUpAt(slotMs) !== null) return
     const later = await endLeftSeries(rule, left, { sampleMs, intervalMs: this.intervalMs, select, appender, signal: this.#abort.signal })
     rule.left = rule.left.difference(left).union(later)
   }
@@ -445,9 +447,47 @@ export class GroupState {
     return (1000 * this.#rules.reduce((sum, { cost }) => sum + Math.sqrt(cost), 0)) / this.intervalMs
   }
 
-  /** Whether a rule lacked samples within the last two intervals. */
-  #lackedLately({ lackedMs }: Rule, timeMs: number): boolean {
-    return timeMs - lackedMs <= 2 * this.intervalMs
+  #warmUpAt(slotMs: number): WarmUp | null {
+    return this.#environment.warmUpAt?.(slotMs - this.#queryOffsetMs()) ?? null
+  }
+
+  /** Alerts also stay for two intervals after their samples can be read again, until recording rules have caught up. */
+  #recoveredMs({ lackedMs }: Rule): number {
+    return lackedMs + Math.min(2 * this.intervalMs, warmUpMsMax)
+  }
+
+  #keepsBeforeMs(rule: Rule, slotMs: number): number | undefined {
+    const resumedMs = (this.#warmUpAt(slotMs)?.downtime.endMs ?? -Infinity) + this.#queryOffsetMs()
+    const beforeMs = Math.max(resumedMs, slotMs <= this.#recoveredMs(rule) ? rule.lackedMs + 1 : -Infinity)
+    return beforeMs === -Infinity ? undefined : beforeMs
+  }
+
+  /** When the group's alerts can end again, at the earliest; 0 if they can now. */
+  #warmUpUntilMs(): number {
+    const nowMs = this.#environment.nowMs()
+    const warmUp = this.#warmUpAt(nowMs)
+    const afterDowntimeMs = warmUp === null ? 0 : warmUp.untilMs === Infinity ? nowMs + warmUp.lengthMs : warmUp.untilMs
+    const untilMs = this.#rules
+      .filter(({ alerting, health }) => alerting !== null && health !== 'err')
+      .reduce((ms, rule) => Math.max(ms, afterDowntimeMs + this.#queryOffsetMs(), this.#recoveredMs(rule)), 0)
+    return untilMs > nowMs ? untilMs : 0
+  }
+
+  /**
+   * Whether the group must run now, because a downtime has left its last slot without samples, and alerts that read them would end before
+   * its next one. That is decided once, late in the warm-up, when there are new scrapes to read. Never rejects.
+   */
+  async hasMissed(lastSlotMs: number): Promise<boolean> {
+    const { selectLast, nowMs } = this.#environment
+    const warmUp = this.#warmUpAt(nowMs())
+    const range = { sinceMs: lastSlotMs - this.#queryOffsetMs(), untilMs: nowMs() - this.#queryOffsetMs() }
+    if (warmUp === null || warmUp.untilMs === this.#checkedWarmUpMs) return false
+    const scrapedMs = warmUp.untilMs - warmUpMarginMs
+    if (range.untilMs < scrapedMs || this.#rules.every(({ alerting }) => alerting !== null)) return false
+    this.#checkedWarmUpMs = warmUp.untilMs
+    const isAffected = warmUp.downtime.startMs < range.sinceMs && range.sinceMs < scrapedMs
+    if (!isAffected || range.sinceMs + this.intervalMs < warmUp.untilMs) return false
+    return (await lastWrittenMs(this.#rules, range, selectLast, this.#abort.signal).catch(() => null)) === null
   }
 
   #queryOffsetMs(): number {
@@ -540,6 +580,7 @@ export class GroupState {
   status(): RuleGroupStatus {
     const { name, file, limit, owner, saved } = this.options
     const pausedUntilMs = this.#environment.pausedUntilMs?.(this.options) ?? 0
+    const warmUpUntilMs = this.#warmUpUntilMs()
     return {
       name,
       file,
@@ -548,6 +589,7 @@ export class GroupState {
       evaluationMs: this.#evaluationMs,
       lastEvaluationMs: this.#lastEvaluationMs,
       ...(pausedUntilMs > 0 && { pausedUntilMs }),
+      ...(warmUpUntilMs > 0 && { warmUpUntilMs }),
       ...(owner !== undefined && { owner }),
       ...(saved !== undefined && { saved }),
       rules: this.#rules.map(statusOf),

@@ -8,6 +8,7 @@ import { packRecord, type RecordEntry, type RuleAddress, type RuleRecord } from 
 import { labelsHash } from '../base/xxhash64.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { mergePairs } from '../model/label-changes.ts'
+import type { Labels } from '../model/labels.ts'
 import type { RuleGroup, RuleOptions } from './options.ts'
 
 export type RecordsDependencies = Readonly<{
@@ -44,6 +45,17 @@ export function identityOf({ owner = [], labels }: RuleGroup, rule: RuleOptions)
   return JSON.stringify([owner, rule.kind, rule.name, mergePairs(labels, rule.labels)])
 }
 
+type Identity = Readonly<{ owner: Labels; name: string; labels: Labels }>
+const knownIdentities = new WeakMap<RuleAddress, Identity>()
+
+export function parseIdentity(address: RuleAddress): Identity {
+  if (!knownIdentities.has(address)) {
+    const [owner, , name, labels] = JSON.parse(address.identity) as [Labels, string, string, Labels]
+    knownIdentities.set(address, { owner, name, labels })
+  }
+  return knownIdentities.get(address)!
+}
+
 /** Each reload needs the addresses of all rules, and most groups are unchanged. */
 const knownAddresses = new WeakMap<RuleGroup, Readonly<{ name: string; addresses: readonly RuleAddress[] }>>()
 
@@ -73,6 +85,8 @@ export class RuleRecords {
   readonly #byIdentity = new Map<string, Namesakes>()
   /** Entries that this node has written beside older nodes. They are published when the last of those has been upgraded. */
   readonly #unpublished = new Set<RecordEntry>()
+  /** Entries with `incompleteUntilMs`. */
+  readonly #incomplete = new Set<RecordEntry>()
   /** The records of rules that reloads have removed, the latest first. */
   #removed: RecordEntry[] = []
 
@@ -106,6 +120,12 @@ export class RuleRecords {
   #delete(entry: RecordEntry): void {
     this.#namesakes(entry).entries.delete(entry.id)
     this.#unpublished.delete(entry)
+    this.#incomplete.delete(entry)
+  }
+
+  /** The records of the recording rules whose series are incomplete for a query at this time. */
+  incompleteAt(timeMs: number): RecordEntry[] {
+    return [...this.#incomplete].filter(({ incompleteUntilMs }) => timeMs < incompleteUntilMs!)
   }
 
   get hasRules(): boolean {
@@ -127,14 +147,14 @@ export class RuleRecords {
   }
 
   /** @param id null for the first record of a rule. */
-  write(rule: RuleAddress, id: number | null, record: RuleRecord): RecordEntry {
+  write(rule: RuleAddress, id: number | null, record: RuleRecord, incompleteUntilMs = 0): RecordEntry {
     const namesakes = this.#namesakes(rule)
     id ??= this.#newId(namesakes, rule)
     let body = packRecord(record)
     if (body.length > annotatedBytesMax)
       body = packRecord({ ...record, alerts: record.alerts.map((alert) => ({ ...alert, annotations: [], replaced: undefined })) })
     const version = Math.max(record.slotMs, (namesakes.entries.get(id)?.version ?? 0) + 1)
-    const entry: RecordEntry = { kind: 'record', ...rule, id, version, body }
+    const entry: RecordEntry = { kind: 'record', ...rule, id, version, body, ...(incompleteUntilMs > 0 && { incompleteUntilMs }) }
     this.#put(namesakes, entry)
     if (this.#deps.hasOlderNodes()) this.#unpublished.add(entry)
     else if (body.length <= publishedBytesMax) this.#deps.publish(entry)
@@ -143,9 +163,8 @@ export class RuleRecords {
 
   /** To be called when a rule has moved to another node. */
   release(rule: RuleAddress, id: number | null): void {
-    const { entries } = this.#namesakes(rule)
-    const entry = entries.get(id ?? NaN)
-    if (entry !== undefined && this.#unpublished.delete(entry)) entries.delete(entry.id)
+    const entry = this.#namesakes(rule).entries.get(id ?? NaN)
+    if (entry !== undefined && this.#unpublished.has(entry)) this.#delete(entry)
   }
 
   /** Takes an entry from the disk or from another node. Returns whether it is newer than the known one. */
@@ -190,7 +209,9 @@ export class RuleRecords {
 
   #put({ entries }: Namesakes, entry: RecordEntry): void {
     this.#unpublished.delete(entries.get(entry.id) ?? entry)
+    this.#incomplete.delete(entries.get(entry.id) ?? entry)
     entries.set(entry.id, entry)
+    if (entry.incompleteUntilMs !== undefined) this.#incomplete.add(entry)
   }
 
   /** Nodes that begin a record for the same rule choose the same id. */

@@ -39,6 +39,8 @@ export type Rule = {
   metadata: Metadata | null
   /** Slot of the last evaluation that lacked samples. */
   lackedMs: number
+  /** Of a recording rule: see recorded-inputs.ts. 0 if its series are complete. */
+  incompleteUntilMs: number
   /** The hashes of the series that its record lists, and that this process has neither written nor ended. */
   left: ReadonlySet<number>
   /** When it last loaded a record. Another node may have written the slots until then. */
@@ -89,6 +91,7 @@ export function* openRules(
       },
       metadata: null,
       lackedMs: -Infinity,
+      incompleteUntilMs: 0,
       left: noSeries,
       loadedMs: -Infinity,
       isBroken: false,

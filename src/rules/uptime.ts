@@ -1,5 +1,5 @@
 // Records when the server, or any node of its hive, was scraping. The times in between are downtimes: they do not count towards `for`, and
-// they leave gaps in the samples (gap-effects.ts). A freeze and a step of the clock count as downtimes too.
+// a warm-up follows them (warm-up.ts). A freeze and a step of the clock count as downtimes too.
 //
 // After the clock was set back, a time may come again. Its slots have their samples already, so new scrapes are refused as duplicates.
 //
@@ -54,15 +54,10 @@ export class Uptime {
     this.merge(entry)
   }
 
-  /** Takes an entry of another node. */
-  merge({ periods, repeated, receivedMs }: UptimeEntry): void {
+  /** Takes an entry of another node. Its repeated times are left out, because one node's clock must not hold the rules of the others. */
+  merge({ periods, receivedMs }: UptimeEntry): void {
     const nowMs = this.#clock.nowMs()
     this.#add(before(periods, nowMs))
-    // If only the other node's clock was set back, its repeated times are in the past here
-    this.repeated = union(
-      this.repeated,
-      repeated.filter(([, endMs]) => endMs > nowMs + pauseMsMax),
-    )
     this.receivedMs = Math.min(nowMs, Math.max(this.receivedMs, receivedMs))
   }
 

@@ -1,8 +1,9 @@
 // Restarts, renames, restores and clock steps must not change what the pager gets. Each case also runs without its event, as a control.
 // All flags have their defaults, and intervals are 15 s unless a case says otherwise.
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
-import { defaultGroupIntervalMs, heartbeatRule, Site, type SiteOptions } from '../support/paging/site.ts'
+import { brokenRule, inOneGroup, notifiedWithin, paged, restart, started } from '../support/paging/cases.ts'
+import { defaultGroupIntervalMs, heartbeatRule } from '../support/paging/site.ts'
 
 const shapes = [
   { shape: 'a lone server', isHive: false },
@@ -12,36 +13,6 @@ const withAndWithout = (event: string) => [
   { how: `with ${event}`, hasEvent: true },
   { how: `without ${event} (control)`, hasEvent: false },
 ]
-const brokenRule = { alert: 'Broken', expr: 'broken == 1' }
-const inOneGroup = (...rules) => ({ '/rules.yml': [{ name: 'g', rules }] })
-/** A scrape, an evaluation and a flush of the alert's group, in seconds. */
-const notifiedWithin = 15 + 15 + defaultGroupIntervalMs / 1000 + 1
-
-function started(options: SiteOptions): Site {
-  const site = new Site(options)
-  onTestFinished(({ task }) => {
-    if (task.result?.state === 'fail' && process.env['EVENTS'] === '1') console.log(site.world.log.join('\n'))
-    site.world.end()
-  })
-  site.start()
-  return site
-}
-
-/** A site with one host, whose alert `Broken h0` has paged. */
-async function paged(options: Partial<SiteOptions> & { isHive: boolean }) {
-  const host = { broken: 1 }
-  const site = started({ hosts: { h0: () => `broken ${host.broken}` }, rules: inOneGroup(brokenRule), ...options })
-  expect(await site.pagesWithin(200)).toEqual(['Broken h0 firing'])
-  return { site, host }
-}
-
-/** Stops all servers for a time. Returns what the pager got meanwhile. */
-async function restart(site: Site, downSeconds: number, hasEvent = true): Promise<string[]> {
-  if (hasEvent) await site.stop()
-  const pages = await site.pagesWithin(downSeconds)
-  if (hasEvent) site.start()
-  return pages
-}
 
 describe.each(shapes)('$shape', ({ isHive }) => {
   it.each(withAndWithout('a restart'))('an alert that ends for 45 s is resolved and pages again, $how', async ({ hasEvent }) => {

@@ -193,6 +193,7 @@ export const parts: Readonly<Record<string, Schema>> = {
     evaluationTime: seconds,
     lastEvaluation: dateTime,
     'pausedUntil?': dateTime,
+    'warmUpUntil?': dateTime,
     'owner?': ref('Labels'),
     'saved?': record(fields(text, 'tenant namespace version')),
   }),

@@ -1,10 +1,12 @@
 // Finds the selectors without whose series an expression has no result.
 import { labelValue, metricNameLabel } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
-import type { Binary, Expr, VectorSelector } from '../../promql/ast.ts'
+import type { Binary, DurationExpr, Expr, VectorSelector } from '../../promql/ast.ts'
 import { childrenOf } from '../../promql/walk.ts'
-import { msOf } from '../inputs.ts'
 import type { RuleOptions } from '../options.ts'
+
+/** Calculated durations are rare, and count as none. */
+const msOf = (duration: DurationExpr | null): number => (duration?.kind === 'constant' ? duration.ms : 0)
 
 /** `reachMs`: how far its offsets and ranges reach into the past. */
 export type SelectorNeed = Readonly<{ kind: 'selector'; matchers: readonly Matcher[]; reachMs: number }>

@@ -31,8 +31,7 @@ import type { QueryLog } from '../../query/query-log.ts'
 import { QueryService } from '../../query/query-service.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
-import { unresponsiveMs } from '../../../actors/membership/timers.ts'
-import { GapEffects } from '../../rules/gap-effects.ts'
+import { warmUpAt, type ScrapeIntervals } from '../../rules/warm-up.ts'
 import type { RuleStore } from '../../rules/environment.ts'
 import { RuleManager } from '../../../actors/rule-group/manager.ts'
 import type { Pauses } from '../../../actors/runtime/pauses.ts'
@@ -205,14 +204,8 @@ export function createRules(
     runtime,
     ...workOf(ports, pauses),
     store,
-    gaps: new GapEffects({
-      uptime: store.uptime,
-      scrapeIntervals: () => scrapeIntervalsOf(loaded()),
-      takeoverMs: ports.hive === null ? 0 : unresponsiveMs,
-      lookbackMs: flags['query.lookback-delta'],
-      toleranceMs: flags['rules.alert.for-outage-tolerance'],
-      features: promql,
-    }),
+    warmUpAt: (timeMs) => warmUpAt(timeMs, store.uptime, () => scrapeIntervalsOf(loaded())),
+    lookbackMs: flags['query.lookback-delta'],
     ...(ports.ownAlertmanager && { ownAlertmanager: ports.ownAlertmanager }),
     query: flags['web.enable-remote-write-receiver'] ? withRetries(query, onDuplicates, clock) : query,
     batches: { query: (...request) => queries.ruleBatch(...request), costMax: batchCostMax(memory.queryBytes) },
@@ -245,12 +238,8 @@ export function createRules(
   })
 }
 
-const scrapeIntervals = new WeakMap<Loaded, ReadonlyMap<string, number>>()
-
-function scrapeIntervalsOf(loaded: Loaded): ReadonlyMap<string, number> {
-  if (!scrapeIntervals.has(loaded))
-    scrapeIntervals.set(loaded, new Map(loaded.config.scrapeJobs.map(({ options }) => [options.jobName, options.intervalMs])))
-  return scrapeIntervals.get(loaded)!
+function scrapeIntervalsOf({ config }: Loaded): ScrapeIntervals {
+  return { globalMs: config.global.scrapeIntervalMs, ofJobsMs: config.scrapeJobs.map(({ options }) => options.intervalMs) }
 }
 
 export function createScrapes(

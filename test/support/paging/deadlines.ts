@@ -41,6 +41,12 @@ export class Deadlines {
     return this.#blind.reduce((ms, { fromMs, toMs }) => (fromMs <= ms ? Math.max(ms, toMs + latencyMs) : ms), atMs + lagMs + latencyMs)
   }
 
+  /** Whether a result at this time may lack samples. */
+  seesGap(atMs: number): boolean {
+    const { roundMs, rangeMs } = this.#model
+    return this.spans('gap').some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs + roundMs + rangeMs)
+  }
+
   /** When `needMs` have been counted from `atMs` on. Blind spans do not count, nor does the interval that each of them cuts short. */
   countedBy(atMs: number, needMs: number): number {
     let [ms, leftMs] = [atMs, needMs]

@@ -243,6 +243,17 @@ export const eventKinds = {
       ...(isSeparate ? [span('mute', fromMs, toMs + resendDelayMs + intervalMs)] : []),
     ],
   },
+  'the clock of a node is two minutes wrong': {
+    only: 'hive',
+    seconds: [30, 150],
+    begin: ({ site }, node, { pick }) => {
+      // Two nodes cannot tell whose clock is wrong
+      if (site.names.length < 3) return
+      site.world.machine(node).skewMs = pick < 8 ? 120_000 : -120_000
+      return () => void (site.world.machine(node).skewMs = 0)
+    },
+    allowances: absence,
+  },
   'the pager is slow': {
     seconds: [40, 120],
     overlaps: true,

@@ -2,10 +2,12 @@
 import { Deadlines, latencyMs } from './deadlines.ts'
 import { resendDelayMs } from './events.ts'
 import type { PagingPlan } from './plan.ts'
+import type { Result } from './results.ts'
 import { modelsOf, type AlertModel, type Span } from './rules.ts'
 import { heartbeatRepeatMs, type Page } from './site.ts'
 
-export type Observed = { pages: Page[]; heartbeatsMs: number[]; /** The firing alerts in ALERTS at the end. */ listed: string[] }
+/** `listed` has the firing alerts in ALERTS at the end. */
+export type Observed = { pages: Page[]; heartbeatsMs: number[]; listed: string[]; results: Result[] }
 export type Problem = { atMs: number; alert: string; text: string }
 /** `demanded` counts the outages that had to page, so that a test can tell whether the tolerances excuse everything. */
 export type Verdict = { problems: Problem[]; demanded: number }
@@ -33,10 +35,16 @@ class AlertJudge {
   readonly #deadlines: Deadlines
   readonly #outages: Span[]
   readonly #pages: Page[]
+  /** The times at which a plain query of the rule's expression ran, and whether it had the alert. */
+  readonly #results: { atMs: number; isPresent: boolean }[]
   readonly #isListed: boolean
   readonly #problems: Problem[] = []
 
-  constructor(plan: PagingPlan, model: AlertModel, { pages, listed }: Observed) {
+  constructor(plan: PagingPlan, model: AlertModel, { pages, listed, results }: Observed) {
+    const rule = results.find(({ alerts }) => alerts.includes(model.alert))?.rule
+    this.#results = results
+      .filter((one) => one.rule === rule)
+      .map(({ atMs, alerts }) => ({ atMs, isPresent: alerts.includes(model.alert) }))
     this.model = model
     this.#plan = plan
     this.#deadlines = new Deadlines(plan, model)
@@ -107,7 +115,19 @@ class AlertJudge {
     this.#report(atMs, `duplicate: already ${status} at ${seconds(first.atMs)}`)
   }
 
+  /** As in Prometheus, a gap can cause a page: plain queries have had the alert from a result with that gap on, for the whole `for`. */
+  #isCausedByGap(pagedMs: number): boolean {
+    let sinceMs: number | null = null
+    for (const { atMs, isPresent } of this.#results.filter((one) => one.atMs <= pagedMs)) {
+      sinceMs = isPresent ? (sinceMs ?? (this.#deadlines.seesGap(atMs) ? atMs : null)) : null
+      const isDue = sinceMs !== null && this.#deadlines.countableMs({ fromMs: sinceMs, toMs: atMs }) >= this.model.forMs - latencyMs
+      if (isDue && pagedMs <= this.#deadlines.notifiedBy(atMs)) return true
+    }
+    return false
+  }
+
   #judgeFiring({ atMs }: Page): void {
+    if (this.model.firesInGaps && this.#isCausedByGap(atMs)) return
     const { riseMs, fallMs, forMs, rangeMs, absence } = this.model
     const deadlines = this.#deadlines
     const current = this.#outages.filter((one) => one.fromMs <= atMs && atMs <= deadlines.notifiedBy(this.#endedBy(one)))

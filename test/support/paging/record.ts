@@ -16,7 +16,7 @@ export async function recordsOf({ world, names }: Site): Promise<Map<string, Inc
   const recordOf = async (name: string): Promise<[string, Incident[]]> => {
     const reader = await world.server(name).incidents.reader({ scope: null, samples: { select: async () => [], gapMs: 0 } })
     const { incidents } = await reader.list(everything, 1_000, '')
-    return [name, await Promise.all(incidents.map(({ id }) => reader.get(id)))]
+    return [name, await Promise.all(incidents.filter(({ labels }) => labels.unrouted === undefined).map(({ id }) => reader.get(id)))]
   }
   return new Map(await world.run(Promise.all(names.filter((name) => world.server(name) !== null).map(recordOf))))
 }

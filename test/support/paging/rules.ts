@@ -23,6 +23,8 @@ export type AlertModel = {
   rangeMs: number
   /** `marker`: it begins with a staleness marker. `range`: with a range that has no samples. */
   absence?: 'marker' | 'range'
+  /** Whether missing samples can put it into a result. */
+  firesInGaps?: boolean
 }
 
 /** Counters count whole seconds. */
@@ -89,15 +91,16 @@ export function modelsOf(intervalMs: number): AlertModel[] {
   // A range shows one kind of change with the next sample, and the other when the last sample from before it has left the range
   const entersMs = [0, roundMs + tickMs]
   const leavesMs = [rangeMs - intervalMs - tickMs, rangeMs + intervalMs]
+  const firesInGaps = true
   return [
     { ...direct, alert: 'Down h0', cause: 'h0 down' },
     { ...direct, alert: 'Down h1', cause: 'h1 down' },
     { ...direct, alert: 'LongDown h0', cause: 'h0 down', forMs: 8 * intervalMs },
     { ...direct, alert: 'LongDown h1', cause: 'h1 down', forMs: 8 * intervalMs },
     { ...direct, alert: 'Sticky prod h2', cause: 'prod broken', keepFiringForMs: 3 * intervalMs },
-    { ...direct, alert: 'Gone h0', cause: 'h0 down', forMs: 3 * intervalMs, absence: 'marker' },
-    { ...direct, alert: 'Silent h1', cause: 'h1 down', riseMs: leavesMs, rangeMs, forMs: 2 * intervalMs, absence: 'range' },
-    { ...direct, alert: 'Stalled h3', cause: 'stalled', riseMs: leavesMs, fallMs: entersMs, rangeMs },
+    { ...direct, alert: 'Gone h0', cause: 'h0 down', forMs: 3 * intervalMs, absence: 'marker', firesInGaps },
+    { ...direct, alert: 'Silent h1', cause: 'h1 down', riseMs: leavesMs, rangeMs, forMs: 2 * intervalMs, absence: 'range', firesInGaps },
+    { ...direct, alert: 'Stalled h3', cause: 'stalled', riseMs: leavesMs, fallMs: entersMs, rangeMs, firesInGaps },
     { ...direct, alert: 'Erring h3', cause: 'erring', riseMs: entersMs, fallMs: leavesMs, rangeMs, forMs: 2 * intervalMs },
     ...['prod', 'stage'].map((env) => ({ ...chained, alert: `Broken ${env}`, cause: `${env} broken` })),
     ...['d0', 'd1', 'd2'].map((disk) => ({ ...direct, alert: `Full ${disk} h4`, cause: `${disk} full` })),

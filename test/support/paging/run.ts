@@ -4,6 +4,8 @@ import { eventKinds, type Stage } from './events.ts'
 import { judge, seconds, type Observed, type Verdict } from './judge.ts'
 import type { PagingPlan } from './plan.ts'
 import { recordProblems, recordsOf } from './record.ts'
+import { watchResults } from './results.ts'
+import { shippedRules } from './shipped-rules.ts'
 import { hostsOf, modelsOf, rulesOf } from './rules.ts'
 import { alertOf, Site } from './site.ts'
 
@@ -11,12 +13,14 @@ export type PagingRun = Verdict & { plan: PagingPlan; observed: Observed; record
 
 export async function run(plan: PagingPlan): Promise<PagingRun> {
   const edits = { annotations: 0, files: 0, groups: 0 }
-  const site: Site = new Site({ ...plan, hosts: hostsOf(plan.outages, () => site.nowMs), rules: rulesOf(plan.intervalMs, edits) })
+  const { groups, jobs } = shippedRules(plan.seed, () => site.nowMs)
+  const rules = () => ({ ...rulesOf(plan.intervalMs, edits), '/shipped.yml': groups })
+  const site: Site = new Site({ ...plan, hosts: hostsOf(plan.outages, () => site.nowMs), jobs, rules: rules() })
   const { world, pages, heartbeatsMs } = site
   const stage: Stage = {
     site,
     slowPagerMs: plan.slowPagerMs,
-    edit: (what) => (edits[what]++, site.install(rulesOf(plan.intervalMs, edits))),
+    edit: (what) => (edits[what]++, site.install(rules())),
   }
   for (const event of plan.events)
     world.clock.after(event.fromMs, () => {
@@ -26,19 +30,21 @@ export async function run(plan: PagingPlan): Promise<PagingRun> {
       const end = eventKinds[event.kind].begin(stage, node, event)
       if (end) world.clock.after(event.toMs - event.fromMs, () => (world.say(`event is over: ${text}`), end()))
     })
+  const watch = watchResults(site, plan)
   try {
     site.start()
     await world.clock.advance(plan.endMs)
-    const listed = (await site.query('ALERTS{alertstate="firing"}')).map(({ metric }) => alertOf(metric))
-    const observed = { pages, heartbeatsMs, listed }
+    const listed = (await site.query('ALERTS{alertstate="firing", unrouted=""}')).map(({ metric }) => alertOf(metric))
+    const observed = { pages, heartbeatsMs, listed, results: watch.results }
     const { problems, demanded } = judge(plan, observed)
     const records = await recordsOf(site)
     const readMs = world.clock.nowMs()
-    problems.push(...recordProblems(plan, observed, records, readMs))
+    problems.push(...watch.problems, ...recordProblems(plan, observed, records, readMs))
     for (const line of world.log.filter((one) => /BUG|Actor failed/.test(one)))
       problems.push({ atMs: Number.parseFloat(line) * 1000, alert: 'none', text: `bug: ${line.trim()}` })
     return { plan, problems, demanded, observed, records, readMs, log: world.log }
   } finally {
+    watch.end()
     world.end()
   }
 }

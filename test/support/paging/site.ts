@@ -10,6 +10,8 @@ export const separateAlertmanager = '10.0.1.1'
 export const groupWaitMs = 2_000
 export const defaultGroupIntervalMs = 5_000
 export const heartbeatRepeatMs = 30_000
+/** Alerts with these labels page nobody. */
+export const unroutedLabels = { unrouted: 'yes' }
 export const heartbeatRule = { alert: 'Heartbeat', expr: 'vector(1)' }
 
 /** Each alert is a group of its own, so that a notification is about one alert. */
@@ -21,9 +23,13 @@ const alertmanagerText = (groupIntervalMs: number) =>
       group_wait: `${groupWaitMs}ms`,
       group_interval: `${groupIntervalMs}ms`,
       repeat_interval: '4d',
-      routes: [{ matchers: ['alertname=Heartbeat'], receiver: 'watchdog', repeat_interval: `${heartbeatRepeatMs}ms` }],
+      routes: [
+        { match: unroutedLabels, receiver: 'nobody' },
+        { matchers: ['alertname=Heartbeat'], receiver: 'watchdog', repeat_interval: `${heartbeatRepeatMs}ms` },
+      ],
     },
     receivers: [
+      { name: 'nobody' },
       { name: 'pager', webhook_configs: [{ url: 'http://pager/' }] },
       { name: 'watchdog', webhook_configs: [{ url: 'http://watchdog/', send_resolved: false }] },
     ],
@@ -31,6 +37,7 @@ const alertmanagerText = (groupIntervalMs: number) =>
 
 /** Rule groups by the path of their file. */
 export type RuleFiles = Record<string, object[]>
+export type Job = { interval: string; expose: () => string }
 export type SiteOptions = {
   isHive: boolean
   /** Default: the embedded Alertmanager. */
@@ -40,6 +47,8 @@ export type SiteOptions = {
   groupIntervalMs?: number
   /** The exposition of each host at the moment of a scrape; null while the host is down. */
   hosts: Record<string, () => string | null>
+  /** Further jobs, each with one host of its name. */
+  jobs?: Record<string, Job>
   rules: RuleFiles
   seed?: number
 }
@@ -58,6 +67,21 @@ export type Page = {
 /** The name of an alert, followed by the values of the labels that tell its instances apart, such as `Full d0 h4`. */
 export function alertOf({ alertname, disk, env, instance }: Record<string, string>): string {
   return [alertname, disk, env, instance?.replace(':80', '')].filter(Boolean).join(' ')
+}
+
+export function instantQuery(query: string, timeMs: number) {
+  const origin = { clientIp: '', method: 'GET', path: '/api/v1/query' }
+  return {
+    query,
+    timeMs,
+    origin,
+    timeoutMs: null,
+    limit: 0,
+    lookbackMs: null,
+    stats: 'none',
+    useStartTimestamps: null,
+    cost: null,
+  } as const
 }
 
 export class Site {
@@ -88,7 +112,7 @@ export class Site {
         alertmanagerConfigurationOf(alertmanagerText(groupIntervalMs), [`--web.external-url=http://${host}`, '--cluster.listen-address=']),
     }))
     calm(world)
-    for (const [host, expose] of Object.entries(hosts))
+    for (const [host, expose] of [...Object.entries(hosts), ...Object.entries(options.jobs ?? {}).map(([name, job]) => [name, job.expose])])
       world.network.serve(host, () => {
         const text = expose()
         return text === null ? { status: 503 } : { status: 200, headers: { 'content-type': 'text/plain' }, body: Buffer.from(`${text}\n`) }
@@ -103,11 +127,19 @@ export class Site {
   }
 
   #configurationOf(rules: RuleFiles) {
-    const { isHive, isSeparate, hosts, intervalMs = 15_000 } = this.#options
+    const { isHive, isSeparate, hosts, jobs = {}, intervalMs = 15_000 } = this.#options
     const main = {
       global: { scrape_interval: `${intervalMs}ms`, scrape_timeout: '2s', evaluation_interval: `${intervalMs}ms` },
       rule_files: Object.keys(rules),
-      scrape_configs: [{ job_name: 'hosts', static_configs: [{ targets: Object.keys(hosts).map((host) => `${host}:80`) }] }],
+      scrape_configs: [
+        { job_name: 'hosts', static_configs: [{ targets: Object.keys(hosts).map((host) => `${host}:80`) }] },
+        ...Object.entries(jobs).map(([name, { interval }]) => ({
+          job_name: name,
+          scrape_interval: interval,
+          honor_labels: true,
+          static_configs: [{ targets: [`${name}:80`] }],
+        })),
+      ],
       ...(isSeparate && { alerting: { alertmanagers: [{ static_configs: [{ targets: [`${separateAlertmanager}:9093`] }] }] } }),
     }
     const files = Object.fromEntries(Object.entries(rules).map(([path, groups]) => [path, JSON.stringify({ groups })]))
@@ -158,19 +190,7 @@ export class Site {
   /** The `result` of an instant query at the first running server. */
   async query(query: string, timeMs = this.world.clock.nowMs()) {
     const { roles } = this.names.map((name) => this.world.server(name)).find((server) => server !== null)
-    const input = {
-      query,
-      timeMs,
-      timeoutMs: null,
-      limit: 0,
-      lookbackMs: null,
-      stats: 'none',
-      useStartTimestamps: null,
-      cost: null,
-    } as const
-    const { data } = await this.world.run(
-      roles.queries.instant({ ...input, origin: { clientIp: '', method: 'GET', path: '/api/v1/query' } }, new Cancel()),
-    )
+    const { data } = await this.world.run(roles.queries.instant(instantQuery(query, timeMs), new Cancel()))
     return JSON.parse(Buffer.concat(data).toString()).result
   }
 }

@@ -26,17 +26,14 @@ function evaluate(rule, timeMs, jobs, { lacks, ...more } = {}) {
 }
 
 describe('evaluations', () => {
-  const gaps = (unknownMs, mayCauseAlerts) => ({ unknownUnlessSeenAfterMs: () => unknownMs, mayCauseAlerts: () => mayCauseAlerts })
   const results = {
     '+': ['a'],
     '-': [''],
     'partial+': ['a', { lacks: [] }],
     'partial-': ['', { lacks: [] }],
     'sure+': ['a', { lacks: [], isSureWhereSeen: true }],
-    'gap+': ['a', { gaps: gaps(10, false) }],
-    'gap-': ['', { gaps: gaps(10, false) }],
-    'doubtful+': ['a', { gaps: gaps(-Infinity, true) }],
-    'doubtful-': ['', { gaps: gaps(-Infinity, true) }],
+    'warm+': ['a', { keepsBeforeMs: 20 }],
+    'warm-': ['', { keepsBeforeMs: 20 }],
   }
 
   // Slots are at 10, 20 and so on. `!` marks the changes that must be recorded before alerts are sent.
@@ -49,13 +46,10 @@ describe('evaluations', () => {
     ['unknown slots do not count towards for', 20, 0, '+ partial- partial+ + +', 'pending! pending pending pending firing!'],
     ['nor towards keep_firing_for', 0, 20, '+ partial- - partial- - -', 'firing! firing firing! firing firing inactive!'],
     ['a partial result begins only alerts that are sure', 0, 0, 'partial+ sure+', 'none firing!'],
-    ['a gap explains the absence of an alert from before it', 0, 0, '+ gap- gap- -', 'firing! firing firing inactive!'],
-    ['but not of one that was seen after it', 0, 0, '+ gap+ gap-', 'firing! firing inactive!'],
-    ['nor of one that kept firing after it', 0, 20, '+ - gap- gap-', 'firing! firing! firing inactive!'],
-    ['a result that a gap may have caused begins no alert', 0, 0, 'doubtful+ +', 'none firing!'],
-    ['and brings none closer to firing', 20, 0, '+ doubtful+ + +', 'pending! pending pending firing!'],
-    ['but confirms a firing one', 0, 0, '+ doubtful+ gap-', 'firing! firing inactive!'],
-    ['a gap that can only cause alerts keeps none', 0, 0, '+ doubtful-', 'firing! inactive!'],
+    ['a warm-up keeps an alert from before it', 0, 0, '+ warm- warm- -', 'firing! firing firing inactive!'],
+    ['also if old samples have confirmed it', 0, 0, '+ warm+ warm-', 'firing! firing firing'],
+    ['but its absence does not count towards for', 20, 0, '+ warm- warm+ +', 'pending! pending pending firing!'],
+    ['a new alert begins, fires and ends during a warm-up', 10, 0, '- warm+ warm+ warm-', 'none pending! firing! inactive!'],
   ])('%s', async (_, forMs, keepFiringForMs, script, want) => {
     const rule = ruleOf({ forMs, keepFiringForMs })
     const states = []
@@ -65,6 +59,23 @@ describe('evaluations', () => {
       states.push((alertsOf(rule)[0]?.state ?? 'none') + (rule.changes > changes ? '!' : ''))
     }
     expect(states.join(' ')).toBe(want)
+  })
+
+  it('a warm-up keeps an alert from before the clock was set back', async () => {
+    const rule = ruleOf({})
+    await evaluate(rule, 100, 'a')
+    await evaluate(rule, 30, '', { keepsBeforeMs: 20 })
+    expect(alertsOf(rule)).toMatchObject([{ state: 'firing' }])
+  })
+
+  it('an alert that was sent unconfirmed is sent again as soon as a result has it', async () => {
+    const rule = ruleOf({}, [firing(10)])
+    const sent = []
+    for (const [i, jobs] of ['', '', 'a', 'a'].entries()) {
+      await evaluate(rule, 20 + i, jobs, { keepsBeforeMs: 20 })
+      sent.push(rule.takeUnsent(20 + i, 60, 1).length)
+    }
+    expect(sent).toEqual([1, 0, 1, 0])
   })
 
   it.each([

@@ -62,6 +62,38 @@ it('a replaced group does not resolve alerts for two intervals after samples wer
   expect(rig.sent.map(({ state }) => state)).toEqual(['firing', 'firing', 'firing', 'firing', 'inactive'])
 })
 
+it('unreadable samples resolve no alert through recording rules, and hide no new one', async () => {
+  const recording = (name, expr) => ({ kind: 'record', name, expr, labels: [] })
+  const rig = rigOf([recording('month', 'raw'), recording('budget', 'month'), { ...alert, expr: 'sum by (a) (budget)' }])
+  const { query } = rig.environment
+  let isAway = false
+  rig.environment.query = async (expr) => (isAway && expr === 'raw' ? { ...none, lacks: ['the bucket is away'] } : query())
+  const status = () => rig.group.status().rules[2]
+  await rig.evaluate(one)
+  isAway = true
+  await rig.evaluate(...Array(10).fill(none), vectorOf([{ a: '2' }, 1]))
+  expect(status()).toMatchObject({
+    alerts: [{ state: 'firing' }, { state: 'firing' }],
+    lastError: expect.stringContaining('records budget'),
+  })
+  isAway = false
+  await rig.evaluate(none)
+  expect(rig.group.status().warmUpUntilMs).toBe(rig.environment.nowMs() + minute)
+  await rig.evaluate(none, none)
+  expect(status()).toMatchObject({ health: 'ok', alerts: [] })
+})
+
+it('shows a warm-up while it lasts', async () => {
+  const rig = rigOf([alert])
+  await rig.evaluate(one)
+  const [endMs, untilMs] = [rig.startMs + 1.5 * minute, rig.startMs + 2.5 * minute]
+  rig.environment.warmUpAt = (timeMs) => (timeMs < untilMs ? { downtime: { endMs }, untilMs } : null)
+  await rig.evaluate(none)
+  expect(rig.group.status()).toMatchObject({ warmUpUntilMs: untilMs, rules: [{ state: 'firing' }] })
+  await rig.evaluate(none)
+  expect([rig.group.status().warmUpUntilMs, rig.group.status().rules[0].state]).toEqual([undefined, 'inactive'])
+})
+
 it('a resolved alert behind a pending one follows the clock too', async () => {
   const rig = rigOf([{ ...alert, forMs: minute }])
   await rig.evaluate(one, one, none, one)

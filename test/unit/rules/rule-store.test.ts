@@ -261,7 +261,15 @@ describe('in a hive', () => {
       return handlers[node](message)
     }
     hive.nodes = [0, 1].map((number) => {
-      const membership = { number, table, wasDrained: false, isIsolated: false, fence: null, sinceHeartbeatMs: () => 0 }
+      const membership = {
+        number,
+        table,
+        wasDrained: false,
+        isIsolated: false,
+        clocks: { problem: null },
+        fence: null,
+        sinceHeartbeatMs: () => 0,
+      }
       const gossip = { membership, request, serve: (handler) => (handlers[number] = handler) }
       return { ...serverOf({ clock, hive: { membership, gossip } }), membership }
     })
@@ -328,6 +336,7 @@ describe('in a hive', () => {
 
   it.each([
     ['is fenced', { fence: {} }],
+    ['has a wrong clock', { clocks: { problem: 'ahead' } }],
     ['is isolated', { isIsolated: true }],
   ])('a node that %s does not count as scraping', async (_, change) => {
     const hive = hiveOf()

@@ -322,8 +322,7 @@ it('builds a first record from the series that have not ended, and that the expr
 it('does not count unknown alerts against the limit', async () => {
   const rule = alert()
   await rule.evaluate(vectorOf([{ job: 'a' }, 0], [{ job: 'b' }, 0]), evaluation(0, { limit: 2 }))
-  const gaps = { unknownUnlessSeenAfterMs: () => minute, mayCauseAlerts: () => false }
-  await rule.evaluate(vectorOf([{ job: 'c' }, 0]), evaluation(minute, { limit: 2, gaps }))
+  await rule.evaluate(vectorOf([{ job: 'c' }, 0]), evaluation(minute, { limit: 2, keepsBeforeMs: minute }))
   expect([...rule.active.values()].map(({ state }) => state)).toEqual(['firing', 'firing', 'firing'])
 })
 

@@ -64,12 +64,10 @@ it.each([
   expect(periodsOf(uptime)).toEqual(want)
 }) // prettier-ignore
 
-it('takes the repeated times of another node only if they are ahead here too', () => {
+it('does not take the repeated times of another node', () => {
   const { uptime } = startedAt(100_000)
-  uptime.merge(entryOf([], { repeated: [[0, 107_000]] }))
+  uptime.merge(entryOf([], { repeated: [[0, 200_000]] }))
   expect(uptime.repeated).toEqual([])
-  uptime.merge(entryOf([], { repeated: [[0, 107_001]] }))
-  expect(uptime.repeated).toEqual([[0, 107_001]])
 })
 
 it('keeps its own repeated times through a restart, also past ones', () => {
@@ -110,3 +108,34 @@ it.each([
   const { uptime } = startedAt(100, [[10, 20]])
   expect([uptime.noteEarlierWork(untilMs), periodsOf(uptime)]).toEqual([downtime, periods])
 }) // prettier-ignore
+
+/** A node whose clocks the test sets, in seconds. */
+function node() {
+  const time = { wall: 0, monotonic: 0 }
+  const uptime = new Uptime({ nowMs: () => time.wall * 1000, monotonicMs: () => time.monotonic * 1000 })
+  const work = (from, to) => {
+    for (time.wall = from; time.wall <= to; time.wall++, time.monotonic++) uptime.extend()
+    time.wall = to
+  }
+  return { uptime, time, work, downtimes: () => uptime.downtimes().map(({ startMs: from, endMs }) => `${from / 1000}..${endMs / 1000}`) }
+}
+
+it('a downtime of one node is none if another one has worked meanwhile', () => {
+  const [a, b] = [node(), node()]
+  a.work(10, 20)
+  a.work(60, 70)
+  expect([a.downtimes(), a.uptime.downMs(30_000, 65_000)]).toEqual([['-Infinity..10', '20..60'], 30_000])
+  b.work(15, 65)
+  a.uptime.merge(b.uptime.entry(true))
+  expect(a.downtimes()).toEqual(['-Infinity..10'])
+})
+
+it('a start after the clock was set back still follows a downtime', () => {
+  const [before, after] = [node(), node()]
+  before.work(10, 700)
+  after.time.wall = 100
+  after.uptime.load(before.uptime.entry(false))
+  after.work(100, 110)
+  expect(after.downtimes()).toEqual(['-Infinity..10', '99.999..100'])
+  expect(after.uptime.repeated).toEqual([[100_000, 700_000]])
+})

@@ -16,7 +16,7 @@ import { OrderItems, PausedBadge } from '../../parts/order-items.tsx'
 import { CopyButton } from '../../parts/copy-button.tsx'
 import { Highlighted } from '../../parts/source-code.tsx'
 import { takesOrders, useFlags } from '../../server/flags.ts'
-import { agoText, countText, durationText, queryLink, seriesText } from '../../text.ts'
+import { agoText, clockText, countText, durationText, queryLink, seriesText } from '../../text.ts'
 import { durationOf } from '../../time/times.ts'
 import { draftOfRule } from '../draft/draft-rule.ts'
 import { EmptySelectors, hasVanished } from './empty-selectors.tsx'
@@ -39,7 +39,7 @@ type Props = Readonly<{
 }>
 
 export function GroupCard({ group, rules, opens, ordered }: Props) {
-  const { name, file, owner, saved, interval, evaluationTime, lastEvaluation, pausedUntil } = group
+  const { name, file, owner, saved, interval, evaluationTime, lastEvaluation, pausedUntil, warmUpUntil } = group
   const flags = useFlags()
   const { isUnderWay, problem, send } = useOrder(ordered)
   const [shown, more] = useFirst(rules, 100, 500)
@@ -88,6 +88,11 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
             {evaluationTime > interval && (
               <State of="warning" isBadge>
                 slower than its interval
+              </State>
+            )}
+            {warmUpUntil !== undefined && (
+              <State of="waiting" isBadge>
+                warming up: earlier alerts stay until {clockText(warmUpUntil)}
               </State>
             )}
             <PausedBadge until={pausedUntil} />

@@ -1,0 +1,43 @@
+// After a downtime, a result may lack a series only because its target has not been scraped again. So the alerts from before the downtime
+// cannot end during a warm-up. New alerts begin as always.
+//
+//   samples  ● ● ● ● ●            ●    ●    ●    ●
+//                    └─downtime─┘└─warm-up─┘
+//
+// The warm-up depends on no expression. The syntax tells neither which jobs a rule reads nor whether an outage is real, and a cautious
+// guess would hide real outages for as long as the rule's range.
+import { largest, smallest } from '../base/extremes.ts'
+import type { Downtime, Uptime } from './uptime.ts'
+
+/** A downtime, and the end of its warm-up. That is Infinity until scraping has resumed. */
+export type WarmUp = Readonly<{ downtime: Downtime; lengthMs: number; untilMs: number }>
+export type ScrapeIntervals = Readonly<{ globalMs: number; ofJobsMs: readonly number[] }>
+
+const intervalMsMax = 60_000
+/** The default timeout of a scrape. */
+export const warmUpMarginMs = 10_000
+export const warmUpMsMax = 2 * intervalMsMax + warmUpMarginMs
+/** If samples came this shortly before a downtime, their senders are expected back. */
+const sendersExpectedMs = 600_000
+
+/** The warm-up that a query at this time falls into; null if there is none. */
+export function warmUpAt(
+  timeMs: number,
+  uptime: Pick<Uptime, 'downtimes' | 'repeated' | 'receivedMs'>,
+  intervals: () => ScrapeIntervals,
+): WarmUp | null {
+  let found: WarmUp | null = null
+  for (const downtime of [...uptime.downtimes(), ...uptime.repeated.map(([startMs, endMs]) => ({ startMs, endMs }))]) {
+    const { startMs, endMs } = downtime
+    if (startMs === -Infinity || timeMs <= startMs || timeMs >= endMs + warmUpMsMax) continue
+    const lengthMs = uptime.receivedMs > startMs - sendersExpectedMs ? warmUpMsMax : 2 * usualIntervalMs(intervals()) + warmUpMarginMs
+    if (endMs + lengthMs > (found?.untilMs ?? timeMs)) found = { downtime, lengthMs, untilMs: endMs + lengthMs }
+  }
+  return found
+}
+
+/** The global interval, unless all jobs are faster or all are slower. Jobs that no warm-up could wait for do not count. */
+function usualIntervalMs({ globalMs, ofJobsMs }: ScrapeIntervals): number {
+  const fast = ofJobsMs.filter((ms) => ms <= intervalMsMax)
+  return fast.length === 0 ? Math.min(globalMs, intervalMsMax) : Math.min(Math.max(globalMs, smallest(fast)), largest(fast))
+}
