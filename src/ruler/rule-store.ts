@@ -62,8 +62,6 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #state: 'discovering' | 'working' | 'ended' = 'discovering'
   /** The last poll, by both clocks, because the monotonic one stops while a machine sleeps. */
   #polled = { wallMs: -Infinity, monotonicMs: -Infinity }
-  /** At the last poll. */
-  #hadWrongClock = false
   /** These are on the monotonic clock. */
   #startedMs = 0
   #publishedMs = -Infinity
@@ -119,8 +117,18 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
   whenCurrent(): Promise<void> | undefined {
     // After a stall, an evaluation may be due before the next poll
-    if (this.#timer !== null && (this.#hasStalled() || this.#state === 'discovering' || this.#hadWrongClock)) this.#poll()
+    if (this.#timer !== null && (this.#hasStalled() || this.#state === 'discovering')) this.#poll()
     return this.#exchanging
+  }
+
+  clockProblem(slotMs: number): string | null {
+    const { clock, hive } = this.#deps
+    if (this.#hasWrongClock) return hive!.membership.clocks.problem
+    // The clock may have been set since the last poll
+    if (this.#isWorking) this.uptime.extend()
+    const [, untilMs] = this.uptime.repeated.find(([fromMs, toMs]) => clock.nowMs() >= fromMs && slotMs <= toMs) ?? []
+    if (untilMs === undefined) return null
+    return `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before`
   }
 
   whenDurable(task: () => void): void {
@@ -235,7 +243,6 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     this.#timer = clock.after(pollEveryMs, () => this.#poll())
     if (this.#state === 'discovering' && (hasTargets() || monotonicMs - this.#startedMs >= discoveryMsMax)) this.#state = 'working'
     if (this.#isWorking) this.uptime.extend()
-    this.#hadWrongClock = this.#hasWrongClock
     if (hasStalled) this.resumedMs = wallMs
     if (hasStalled && this.#peer !== null) this.#exchanging ??= this.#exchange(this.#peer)
     this.#peer?.poll()

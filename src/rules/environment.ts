@@ -46,6 +46,8 @@ export interface RuleStore {
   readonly resumedMs: number
   /** Resolves when the store has what other nodes have recorded; undefined if it has already. */
   whenCurrent(): Promise<void> | undefined
+  /** Why this node's clock makes the results of a slot meaningless; null if it does not. */
+  clockProblem(slotMs: number): string | null
   /** Runs tasks in order, each when all records so far are durable. A slow or failing disk delays them only briefly. */
   whenDurable(task: () => void): void
   /** The last downtime, in which no rule can have written samples if all records were stored; null if there was none. */

@@ -356,12 +356,9 @@ export class GroupState {
 
   /** Why the result of an alerting rule says nothing, although its query has succeeded; null if it does. */
   async #doubtOf(rule: Rule, slotMs: number): Promise<string | null> {
-    const { store, isMoving, selectLast, nowMs } = this.#environment
-    // The clock may have been set during the query
-    void store?.whenCurrent()
-    const [, untilMs] = store?.uptime.repeated.find(([fromMs, toMs]) => nowMs() >= fromMs && slotMs <= toMs) ?? []
-    if (untilMs !== undefined)
-      return `the clock was set back, and until ${new Date(untilMs).toISOString()} queries see the samples from before`
+    const { store, isMoving, selectLast } = this.#environment
+    const problem = store?.clockProblem(slotMs) ?? null
+    if (problem !== null) return problem
     if (!rule.isHeartbeat || isMoving === undefined) return null
     // A heartbeat must not hide that other alerts cannot fire, so it depends on all shards.
     if (this.#probe?.slotMs !== slotMs) {

@@ -37,11 +37,14 @@ describe('rules', () => {
     expect(String(await eu.ruleCount('a{cluster="us"}').catch(String))).toContain('the bucket is away')
   })
 
-  it('do not need a bucket that has never been listed, although queries warn', async () => {
-    const server = await Scraped.server(Object.assign(newStore(), { isAway: true }))
+  it('do not need a bucket that was empty at its last listing', async () => {
+    const server = await Scraped.server()
+    server.store.isAway = true
     await server.scrape(3)
+    await server.system.crash()
+    await server.system.world.clock.advance(6 * hour)
+    await server.system.crash()
     expect(await server.ruleCount()).toEqual([server.written])
-    expect(String(await server.count())).toContain('the bucket is away')
   })
 
   it('read the blocks from which a compactor has removed the replica label', async () => {

@@ -26,6 +26,7 @@ export function memoryRuleStore(records = new RuleRecords()): RuleStore {
     uptime,
     resumedMs: -Infinity,
     whenCurrent: () => undefined,
+    clockProblem: () => null,
     whenDurable: (task) => task(),
     unrecorded: () => null,
     noteEarlierWork: () => {},

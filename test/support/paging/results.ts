@@ -57,7 +57,10 @@ export function watchResults(site: Site, plan: PagingPlan) {
   GroupState.prototype.evaluate = async function (slotMs) {
     const dueMs = site.nowMs - (clock.nowMs() - slotMs)
     const wasDown = downtimes.some(({ fromMs, toMs }) => fromMs <= dueMs && dueMs <= toMs && toMs <= site.nowMs)
-    const isNew = slotMs > Math.max(steppedMs, newestSlotsMs.get(this.key) ?? -Infinity)
+    // The API refuses queries at a node whose clock is wrong
+    const hasWrongClock =
+      Math.abs(dueMs - site.nowMs) > 60_000 && site.names.some((name) => Math.abs(site.world.machine(name)?.skewMs) > 60_000)
+    const isNew = !hasWrongClock && slotMs > Math.max(steppedMs, newestSlotsMs.get(this.key) ?? -Infinity)
     if (isNew) newestSlotsMs.set(this.key, Math.min(slotMs, clock.nowMs()))
     const alerting = () => this.status().rules.filter(({ kind }) => kind === 'alerting')
     const [expressions, responses] = [new Set(alerting().map(({ query }) => query)), new Map()]

@@ -347,6 +347,13 @@ describe('in a hive', () => {
     expect(periodsOf(here.store).map(([, end]) => end)).toEqual([0.1])
   })
 
+  it('a node with a wrong clock trusts no result, until the clock is corrected', async () => {
+    const hive = hiveOf()
+    const [{ store, membership }] = await hive.start()
+    const problems = ['ahead', null].map((problem) => ((membership.clocks = { problem }), store.clockProblem(hive.clock.nowMs())))
+    expect(problems).toEqual(['ahead', null])
+  })
+
   it('a node that starts has no downtime if the other one is scraping', async () => {
     const hive = hiveOf()
     const [here, there] = hive.nodes
