@@ -50,13 +50,16 @@ data_directory() {
 
 # run ARGUMENT…: of Node
 # The kernel discards a signal for process 1 unless it has a handler, and Node needs some time before it can install one. So this
-# script remains process 1 and passes signals on.
+# script remains process 1 and passes signals on. It also remains as `prometheus`, because prometheus-operator's reloader sends its
+# signal to the process with that name, in a pod whose containers share their processes.
 run() {
-  if [ $$ != 1 ]; then exec node "$@"; fi
+  if [ $$ != 1 ] && [ "${0##*/}" != prometheus ]; then exec node "$@"; fi
   # A background command would read from /dev/null
   { node "$@" <&3 3<&- & } 3<&0
   child=$!
   for signal in TERM INT HUP QUIT; do trap "kill -$signal $child 2>/dev/null || true" "$signal"; done
+  # As in src/cli/promhive.js
+  trap '' USR1 USR2 ALRM
   while :; do
     # A signal ends `wait` too
     wait "$child" && status=0 || status=$?

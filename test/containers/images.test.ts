@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { parseAllDocuments } from 'yaml'
+import { caCertificate } from '../support/certificates.ts'
 import { buildImage, buildMsMax, engine, existingVolume, newVolume, revision, root, run, skipped } from '../support/containers/engine.ts'
 import { until } from '../support/processes.ts'
 
@@ -54,6 +55,13 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
       await server.untilLogged('Completed loading of configuration file')
       expect(await server.log()).not.toContain(lost)
       expect(await server.stop()).toBe(0)
+    })
+
+    it('has the public authorities in a bundle, beside a mounted one', async () => {
+      const server = await serve(images.prometheus, { files: { '/etc/ssl/certs/company.pem': caCertificate } })
+      expect(Number(await server.output('grep -cx -e "-----BEGIN CERTIFICATE-----" /etc/ssl/certs/ca-certificates.crt'))).toBeGreaterThan(
+        100,
+      )
     })
 
     it.each([
