@@ -15,14 +15,29 @@ export type Surroundings = Readonly<{ related: readonly TimelineRow[]; elsewhere
 
 export const shortenedTimelineNote = 'Events in the middle of this timeline were dropped.'
 
-const escaped = (text: string): string => text.replace(/[\\`*_[\]<>|#&~!$]/g, '\\$&').replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
+/** Also interrupts `://`, `www.` and `@`: renderers would link such an address together with the backslashes that follow it. */
+const escapedText = (text: string): string =>
+  text.replace(/[\\`*_[\]<>|#&~!$@]|:(?=\/\/)|(?<=www)\./gi, '\\$&').replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
 
-/** Renderers link a bare URL, but keep the backslashes of its escapes. Between angle brackets it needs none. */
-const withLinks = (text: string): string =>
-  text
-    .split(/(https?:\/\/(?:[^\s\p{C}<>()"`\\]|\(\w*\))+(?<![.,:;!?']))/u)
-    .map((part, i) => (i % 2 === 0 ? escaped(part) : `<${part}>`))
+/** Where a URL ends: before a parenthesis that it has not opened, and before the punctuation of its sentence. */
+function urlLength(word: string): number {
+  let length = 0
+  for (let i = 0, depth = 0; i < word.length; i++) {
+    if (word[i] === '(') depth++
+    else if (word[i] === ')' && --depth < 0) break
+    if (!".,:;!?'".includes(word[i]!)) length = i + 1
+  }
+  return length
+}
+
+/** For every text of a user. Between angle brackets, a URL needs no escapes. @param bar replaces `|` there, which would end a cell. */
+function escaped(text: string, bar = '|'): string {
+  const link = (word: string, length: number): string => `<${word.slice(0, length).replaceAll('|', bar)}>${escapedText(word.slice(length))}`
+  return text
+    .split(/(https?:\/\/[^\s\p{C}<>"`\\]+)/iu)
+    .map((part, i) => (i % 2 === 0 ? escapedText(part) : link(part, urlLength(part))))
     .join('')
+}
 
 function codeBlock(text: string): string {
   const fence = '`'.repeat((text.match(/`+/g) ?? []).reduce((most, run) => Math.max(most, run.length + 1), 3))
@@ -65,11 +80,13 @@ export function markdownOf(incident: Incident, format: Format, url: string, surr
     `- Labels: ${escaped(format.labels(labels))}`,
     ...(firedMs === null || endMs === null ? [`- State: ${incident.state}`] : [`- Fired for: ${format.duration(endMs - firedMs)}`]),
     ...(value === null ? [] : [`- Value: ${value}`]),
-    ...Object.entries(annotations).map(([name, text]) => `- ${escaped(name)}: ${withLinks(text)}`),
+    ...Object.entries(annotations).map(([name, text]) => `- ${escaped(name)}: ${escaped(text)}`),
     `- Link: <${url}>`,
   ]
   const table = (title: string, rows: readonly TimelineRow[]): string =>
-    [`| Time | ${title} |`, '| --- | --- |', ...rows.map(({ atMs, text }) => `| ${format.time(atMs)} | ${escaped(text)} |`)].join('\n')
+    [`| Time | ${title} |`, '| --- | --- |', ...rows.map(({ atMs, text }) => `| ${format.time(atMs)} | ${escaped(text, '\\|')} |`)].join(
+      '\n',
+    )
   const recorded = timeline.map((event) => ({ atMs: event.atMs, text: eventText(event, firedMs !== null, format) }))
   const rows = [...related, ...recorded].sort((a, b) => a.atMs - b.atMs)
   const parts = [
@@ -79,7 +96,7 @@ export function markdownOf(incident: Incident, format: Format, url: string, surr
     table('Event', rows),
     ...(elsewhere.length === 0 ? [] : [table('Elsewhere', elsewhere)]),
     ...(incident.isTimelineShortened ? [shortenedTimelineNote] : []),
-    ...notes.map(escaped),
+    ...notes.map((note) => escaped(note)),
   ]
   return `${parts.join('\n\n')}\n`
 }

@@ -61,7 +61,7 @@ export type IncidentList = Readonly<{
   incidents: readonly ListedIncident[]
   /** The number of incidents on all pages. */
   total: number
-  /** The parameter `after` for the next page; null on the last one. */
+  /** The parameter `after` for the next page; null on the last one. A page of long incidents has fewer than `limit`. */
   next: string | null
   /** When the record began. Earlier incidents are read from samples. */
   recordedSinceMs: number

@@ -2,8 +2,8 @@
 // This applies to the texts that Promhive writes: default templates and the plain form. In users' own templates, markup may be intended.
 
 export type Markup = Readonly<{
-  /** Keeps a text from notifying a whole channel, and changes nothing else. */
-  withoutMentions: (text: string) => string
+  /** Keeps a label from notifying a whole channel, or hiding a link behind a text. It looks the same, even in a title without markup. */
+  label: (text: string) => string
   /** Makes the service show a text as it is. */
   escape: (text: string) => string
   /** Whether default templates escape all labels and annotations. Those of Alertmanager do not, because people format their annotations. */
@@ -19,7 +19,10 @@ const zeroWidthSpace = '\u200b'
 const channelMention =
   /(?:<(?=!(?:channel|here|everyone|all|group|subteam)\b)|(?<![\p{L}\p{N}])@(?=(?:channel|here|everyone|all)(?![\p{L}\p{N}])))/giu
 
-const withoutMentions = (text: string): string => text.replace(channelMention, `$&${zeroWidthSpace}`)
+export const withoutMentions = (text: string): string => text.replace(channelMention, `$&${zeroWidthSpace}`)
+
+/** Interrupts `[text](URL)`, and `<URL|text>`, which Mattermost and Rocket.Chat have adopted from Slack. */
+export const withoutNamedLinks = (text: string): string => text.replace(/\](?=\()|<(?=[^\s<>|]+\|)/g, `$&${zeroWidthSpace}`)
 
 /** Replaces characters, except in URLs, which must keep working. @param special has no capturing group */
 function outsideUrls(special: RegExp, replace: (character: string) => string): (text: string) => string {
@@ -32,20 +35,22 @@ const emphasis = /[*~`]|(?<![\p{L}\p{N}])_|_(?![\p{L}\p{N}])/u
 const interruptEmphasis = outsideUrls(emphasis, (character) => zeroWidthSpace + character + zeroWidthSpace)
 const escapeMarkdown = outsideUrls(new RegExp(`${emphasis.source}|[\\\\[\\]]|<(?=\\S)`, 'u'), (character) => `\\${character}`)
 
-export const noMarkup: Markup = { withoutMentions: unchanged, escape: unchanged }
+export const noMarkup: Markup = { label: unchanged, escape: unchanged }
 
-export const markdown: Markup = { withoutMentions, escape: (text) => escapeMarkdown(withoutMentions(text)) }
-
-export const slackMarkup: Markup = {
-  withoutMentions,
-  escape: (text) => withoutMentions(text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')),
+export const markdown: Markup = {
+  label: (text) => withoutNamedLinks(withoutMentions(text)),
+  escape: (text) => escapeMarkdown(withoutMentions(text)),
 }
+
+const escapeSlack = (text: string): string => withoutMentions(text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'))
+
+export const slackMarkup: Markup = { label: escapeSlack, escape: escapeSlack }
 
 /** `<users/all>` is a mention, and `<URL|text>` a link. */
 const withoutTags = (text: string): string => text.replace(/<(?=[a-z])/gi, `<${zeroWidthSpace}`)
 
 export const googleChatMarkup: Markup = {
-  withoutMentions: withoutTags,
+  label: withoutTags,
   escape: (text) => interruptEmphasis(withoutTags(text)),
   escapesDefaults: true,
 }

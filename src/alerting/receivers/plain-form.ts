@@ -70,7 +70,7 @@ export class PlainForm {
   constructor(notification: Notification, markup: Markup, cause: SendFailure) {
     const alerts = notification.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
     this.notification = { ...notification, alerts: alerts.map((alert) => ({ ...alert, annotations: [] })) }
-    this.title = plainTitle(this.notification, markup.withoutMentions)
+    this.title = plainTitle(this.notification, markup.label)
     this.link = linkOf(notification)
     this.cause = cause
     this.#markup = markup
@@ -88,6 +88,6 @@ export class PlainForm {
     const listed = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
     if (listed > 0) return textOf(listed)
     // the title comes first, because the cut may remove the label `alertname`
-    return cutToFit([escape(this.title), ...linesOf(1).slice(1)].join(lineBreak), ending, limit, false)
+    return cutToFit([plainTitle(this.notification, escape), ...linesOf(1).slice(1)].join(lineBreak), ending, limit, false)
   }
 }

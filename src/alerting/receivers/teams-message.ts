@@ -4,7 +4,7 @@ import type { HttpClient } from '../../ports/http.ts'
 import { accept, contentStatuses, exchange, jsonText, reasonOf } from './exchange.ts'
 import { SendFailure } from './failure.ts'
 import type { Attempt } from './dependencies.ts'
-import { markdown, type Markup, unchanged } from './markup.ts'
+import { markdown, type Markup, withoutNamedLinks } from './markup.ts'
 import { utf8Length } from '../../base/bytes.ts'
 
 /**
@@ -14,7 +14,7 @@ const messageBytesMax = 28_000
 const textBytesMin = 2_000
 
 /** A text alone cannot mention anybody in Teams. */
-export const teamsMarkup: Markup = { ...markdown, withoutMentions: unchanged }
+export const teamsMarkup: Markup = { ...markdown, label: withoutNamedLinks }
 
 /** @param template that of the message's text @param message puts the text into the JSON of a card */
 export async function sendToTeams(

@@ -92,9 +92,9 @@ export class Texts {
   }
   /** One line of text for people. */
   title(template: string): string {
-    const { withoutMentions } = this.#options.markup
-    const result = this.#text(template, { label: withoutMentions, annotation: unchanged })
-    return this.#or(result, () => plainTitle(this.#notification, withoutMentions))
+    const { label } = this.#options.markup
+    const result = this.#text(template, { label, annotation: unchanged })
+    return this.#or(result, () => plainTitle(this.#notification, label))
   }
   /** A part of an HTML page. */
   html(template: string): string {
@@ -165,8 +165,8 @@ export class Texts {
   }
   /** Executes the template of a field in which the service reads markup. */
   #message(template: string): Expansion {
-    const { withoutMentions, escape, escapesDefaults } = this.#options.markup
-    return this.#text(template, escapesDefaults ? { label: escape, annotation: escape } : { label: withoutMentions, annotation: unchanged })
+    const { label, escape, escapesDefaults } = this.#options.markup
+    return this.#text(template, escapesDefaults ? { label: escape, annotation: escape } : { label, annotation: unchanged })
   }
   #or(result: Expansion, instead: (mistake: string) => string): string {
     if (result.kind === 'ok') return result.text

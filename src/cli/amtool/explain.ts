@@ -2,6 +2,7 @@
 import type { DecisionResponse, DecisionsResponse } from '../../../protocols/http/decision-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { labelsFromObject, labelPairs } from '../../model/labels.ts'
+import { oneLine } from '../tool/terminal-text.ts'
 import { Refusal } from './client.ts'
 import { filtersOf } from './matchers.ts'
 import type { Session } from './session.ts'
@@ -27,7 +28,7 @@ export async function explain(words: readonly string[], group: string, json: boo
 
 function groupText({ group, receiver, nextLookAt, decisions }: DecisionsResponse['groups'][number]): string {
   const now = nextLookAt === null ? 'deleted: all its alerts were resolved' : `receiver ${receiver ?? '?'}, looked at next ${nextLookAt}`
-  return [`Group ${group}`, `  ${now}`, ...decisions.map(decisionText)].join('\n')
+  return [`Group ${oneLine(group)}`, `  ${oneLine(now)}`, ...decisions.map(decisionText)].join('\n')
 }
 
 const namesMax = 3
@@ -41,6 +42,6 @@ function decisionText({ decision, at, lastAt, times, receiver, why, alerts, aler
         `{${Array.from(labelPairs(labelsFromObject(labels)), ([name, value]) => `${name}=${JSON.stringify(value)}`).join(', ')}}`,
     )
   const more = alerts.length - names.length + alertsLeftOut
-  const about = [...names, ...(more > 0 ? [`… and ${more} more`] : [])].map((line) => `\n      ${line}`).join('')
-  return `  ${at}  ${decision}${receiver === undefined ? '' : ` ${receiver}`}${why === undefined ? '' : `: ${why}`}${often}${about}`
+  const about = [...names, ...(more > 0 ? [`… and ${more} more`] : [])].map((line) => `\n      ${oneLine(line)}`).join('')
+  return `  ${at}  ${decision}${receiver === undefined ? '' : ` ${receiver}`}${why === undefined ? '' : `: ${oneLine(why)}`}${often}${about}`
 }

@@ -5,6 +5,7 @@ import { printMatcher, printMatchers } from '../../alerting/matching/matchers.ts
 import type { Matcher as LabelMatcher } from '../../model/matcher.ts'
 import { parseMoment } from '../../model/moment.ts'
 import { formatTime } from '../../template/time.ts'
+import { oneLine } from '../tool/terminal-text.ts'
 import type { ListedAlert, Matcher, Silence, Status } from './client.ts'
 import { layOutColumns } from './columns.ts'
 
@@ -32,7 +33,7 @@ const encode = (value: unknown): string => `${escapeJson(JSON.stringify(value))}
 const json: Printer = { silences: encode, alerts: encode, config: encode, cluster: encode }
 
 const table = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
-  layOutColumns([head, ...rows].map((row) => `${row.join('\t')}\t\n`).join(''))
+  layOutColumns([head, ...rows].map((row) => `${row.map(oneLine).join('\t')}\t\n`).join(''))
 
 function toLabelMatcher({ name, value, isRegex, isEqual = true }: Matcher): LabelMatcher {
   return { name, value, kind: isRegex ? (isEqual ? '=~' : '!~') : isEqual ? '=' : '!=' }

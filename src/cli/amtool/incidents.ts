@@ -4,6 +4,7 @@ import { PromhiveError } from '../../base/errors.ts'
 import { roundedDuration } from '../../incidents/markdown.ts'
 import { parseDuration } from '../../model/duration.ts'
 import { labelsFromObject, printLabels, quote, withLabel } from '../../model/labels.ts'
+import { oneLine } from '../tool/terminal-text.ts'
 import { Refusal, type Parameters } from './client.ts'
 import { layOutColumns } from './columns.ts'
 import { matchersOf } from './matchers.ts'
@@ -24,7 +25,7 @@ async function request<T>(session: Session, path: string, parameters: Parameters
     const given = parameters.filter(([, value]) => value !== '')
     const { data, warnings = [] } = await session.client().get<{ data?: T; warnings?: string[] }>(incidentsPath + path, given)
     if (data === undefined) throw new PromhiveError('UNAVAILABLE', 'the response has no incidents: is this a Promhive server?')
-    for (const warning of warnings) session.io.printError(`Warning: ${printable(warning)}`)
+    for (const warning of warnings) session.io.printError(`Warning: ${oneLine(warning)}`)
     return data
   } catch (thrown) {
     if (!(thrown instanceof Refusal) || thrown.status !== 404 || thrown.message.includes('there is no incident')) throw thrown
@@ -44,9 +45,8 @@ function filterOf(words: readonly string[], { since, until, receiver, state }: I
 }
 
 const zoneOf = ({ timezone }: Pick<IncidentFlags, 'timezone'>): string => timezone || new Intl.DateTimeFormat().resolvedOptions().timeZone
-const printable = (text: string): string => text.replace(/\p{Cc}/gu, ' ')
 const table = (rows: readonly (readonly (string | number)[])[]): string =>
-  layOutColumns(rows.map((row) => row.map((cell) => printable(String(cell))).join('\t')).join('\n'))
+  layOutColumns(rows.map((row) => row.map((cell) => oneLine(String(cell))).join('\t')).join('\n'))
 
 export async function queryIncidents(words: readonly string[], flags: IncidentFlags, json: boolean, session: Session): Promise<void> {
   const page = [['limit', flags.limit], ['after', flags.after]] as const // prettier-ignore

@@ -21,6 +21,7 @@ import { nodeConfigFiles } from '../../server/prometheus/config-files.ts'
 import { buildInfo } from '../../server/prometheus/build-info.ts'
 import type { CheckIo } from './check/io.ts'
 import { progressEvery, type Progress } from './progress.ts'
+import { forTerminal } from './terminal-text.ts'
 
 export type ToolIo = CheckIo &
   Readonly<{
@@ -45,7 +46,8 @@ export function toolIo(): ToolIo {
   let gathered = ''
   let unreadBytes = 0
   const flush = (): void => {
-    if (!writeAll(1, gathered)) unreadBytes += gathered.length
+    // Files and pipes get the exact text, because a dump must be read back
+    if (!writeAll(1, process.stdout.isTTY ? forTerminal(gathered) : gathered)) unreadBytes += gathered.length
     if (unreadBytes > unreadBytesMax) process.exit(0)
     gathered = ''
   }
@@ -62,7 +64,7 @@ export function toolIo(): ToolIo {
     print: (line) => write(`${line}\n`),
     printError(line) {
       flush() // both streams may go to one terminal, so the order matters
-      writeAll(2, `${line}\n`)
+      writeAll(2, forTerminal(`${line}\n`))
     },
     // A pipe such as <(…) has no size, and is read to its end
     readFile: (path) => (path.startsWith('/dev/fd/') || path === '/dev/stdin' ? readFileSync(path) : nodeConfigFiles.readFile(path)),

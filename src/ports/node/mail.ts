@@ -14,12 +14,13 @@ import { handshakeOptions } from './net/handshake.ts'
 import { TlsSource, rootsOf } from './net/tls.ts'
 
 const load = async () => {
-  const [smtp, mime, addresses] = await Promise.all([
+  const [smtp, mime, addresses, { encodeWord }] = await Promise.all([
     import('nodemailer/lib/smtp-connection'),
     import('nodemailer/lib/mime-node'),
     import('nodemailer/lib/addressparser'),
+    import('nodemailer/lib/mime-funcs'),
   ])
-  return { SmtpConnection: smtp.default, MimeNode: mime.default, parseAddresses: addresses.default }
+  return { SmtpConnection: smtp.default, MimeNode: mime.default, parseAddresses: addresses.default, encodeWord }
 }
 type Library = Awaited<ReturnType<typeof load>>
 type Connection = InstanceType<Library['SmtpConnection']>
@@ -78,9 +79,12 @@ function addressesOf(list: string, what: string, { parseAddresses }: Library): s
 }
 
 /** Formats a mail: headers, and the text and HTML forms. The preferred form comes last. */
-async function write(mail: OutgoingMail, { MimeNode }: Library): Promise<Buffer> {
-  const root = new MimeNode('multipart/alternative')
-  for (const [name, value] of mail.headers) root.addHeader(name, isPlain(name, value) ? { prepared: true, foldLines: true, value } : value)
+async function write(mail: OutgoingMail, library: Library): Promise<Buffer> {
+  const root = new library.MimeNode('multipart/alternative')
+  for (const [name, value] of mail.headers) {
+    const prepared = preparedHeader(name, value, library)
+    root.addHeader(name, prepared === null ? value : { prepared: true, foldLines: true, value: prepared })
+  }
   root.setHeader('Date', new Date(mail.sentAtMs).toUTCString().replace('GMT', '+0000'))
   for (const [type, content] of [
     ['text/plain', mail.text],
@@ -95,13 +99,16 @@ async function write(mail: OutgoingMail, { MimeNode }: Library): Promise<Buffer>
   return root.build()
 }
 
-/**
- * Whether a header needs no encoding. The library encodes text with a quotation mark, which is not necessary,
- * and filters for `[FIRING` would fail.
- */
-function isPlain(name: string, value: string): boolean {
-  const isText = !/^(from|sender|to|cc|bcc|reply-to|date|references|content-.*)$/i.test(name)
-  return isText && /^[\x20-\x7e]+$/.test(value) && !value.includes('=?')
+/** SMTP allows 998 characters in a line, and a header is folded only between words. This leaves room for the rest of the line. */
+const wordLengthMax = 900
+
+/** The value of a header as it is sent; null if the library's own encoding is right. */
+function preparedHeader(name: string, value: string, { encodeWord }: Library): string | null {
+  if (/^(from|sender|to|cc|bcc|reply-to|date|references|content-.*)$/i.test(name)) return null
+  // Encoded text can be folded anywhere
+  if (value.split(' ').some((word) => word.length > wordLengthMax)) return encodeWord(value, 'Q', 52)
+  // The library would encode a text with a quotation mark, which is not necessary, and filters for `[FIRING` would fail
+  return /^[\x20-\x7e]+$/.test(value) && !value.includes('=?') ? value : null
 }
 
 async function deliver(

@@ -179,3 +179,13 @@ it('a connection that breaks, and one that never answers, are failures; an abort
   setTimeout(() => signal.cancel(), 50)
   await expect(work).rejects.toMatchObject({ code: 'QUERY_CANCELED' })
 })
+
+it.each([900, 901, 5_000])('keeps lines within the limit of SMTP if a word has %i characters', async (length) => {
+  const { port, mails } = await serve()
+  const text = `[FIRING:1] ${'https://a/?b='.padEnd(length, 'x')} end`
+  await nodeMail().send({ ...mail, headers: [['Subject', text], ['X-Own', `ü ${text}`]], text, html: text }, to(port), new Cancel()) // prettier-ignore
+  expect(mails[0]!.text.split('\r\n').filter((line) => line.length > 998)).toEqual([])
+  const subject = /^Subject: (.*)/m.exec(mails[0]!.text.replaceAll('\r\n ', ' '))![1]!
+  const decoded = (word: string): string => decodeURIComponent(word.replaceAll('_', ' ').replaceAll('=', '%'))
+  expect(subject.replace(/=\?UTF-8\?Q\?(.*?)\?= ?/g, (_, word: string) => decoded(word))).toBe(text)
+})

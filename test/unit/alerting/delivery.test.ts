@@ -294,6 +294,19 @@ describe('markup in labels', () => {
     const text = rig.deliveries[0]!.text.replaceAll('\u200b', '·')
     for (const field of ['path', 'summary']) expect(text).toContain(`${field} = ${expected}`)
   })
+
+  it.each<[ServiceName, string]>([
+    ['slack', '&lt;https://example.org|Runbook&gt; [Runbook](https://example.org) *a* node_exporter a &lt; b'],
+    ...(['mattermost', 'rocketchat', 'discord', 'msteamsv2'] as const).map((name): [ServiceName, string] => [
+      name,
+      '<·https://example.org|Runbook> [Runbook]·(https://example.org) *a* node_exporter a < b',
+    ]),
+  ])('%s: a label hides no link behind a text', async (name, expected) => {
+    const rig = await serviceRig(name)
+    await rig.fire({ path: value })
+    expect(rig.deliveries[0]!.text.replaceAll('\u200b', '·')).toContain(expected)
+    expect(rig.deliveries[0]!.text).not.toContain('<https')
+  })
 })
 
 describe('mail', () => {

@@ -1,4 +1,5 @@
 // From the facts of rules, of an Alertmanager and of samples to what the API shows. test/sim/paging.test.ts covers whole servers.
+import { marked } from 'marked'
 import { expect, it } from 'vitest'
 import { incidentStates } from '../../../protocols/http/incidents.ts'
 import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
@@ -334,4 +335,30 @@ it('a URL in an annotation is a link in Markdown, and the rest is text', async (
   ])
   const text = incidentMarkdown(await reader().get((await list())[0].id), utc, 'http://x')
   expect(text).toContain(String.raw`- runbook: See <https://x.org/a_b?c=1&d=2#e>. \$1\$ <https://x.org/>\<b\>\_ (<http://x/ü_(a)>)`)
+})
+
+it.each([
+  ['see https://x.org/show_bug?id=7&view=all#c2.', 'https://x.org/show_bug?id=7&view=all#c2'],
+  ['(HTTP://x.org/?_g=(time:(from:now))&v=a|b)', 'HTTP://x.org/?_g=(time:(from:now))&v=a|b'],
+  ['https://x.org/<img src=x>', 'https://x.org/'],
+  ['www.x.org/<img src=x> ftp://x.org/a_b<img src=x> http://<img src=x> a_b@x.org', null],
+])('%s is rendered as it is in the title, labels, annotations and timeline', async (text, url) => {
+  const { store, list, reader } = await setUp()
+  store.put(incidentRecord({ alertname: text }, t0, t0, { events: [{ ...pageEvent(0), reason: text }] }), 'own')
+  const incident = { ...(await reader().get((await list())[0].id)), annotations: { summary: text } }
+  const html = marked.parse(incidentMarkdown(incident, utc, 'http://page'), { async: false }).replaceAll('&amp;', '&')
+  const links = html.match(/(?<=href=")(?!http:..page)[^"]*/g) ?? []
+  expect(links.map(decodeURI)).toEqual(url === null ? [] : Array(4).fill(url))
+  const shown = html.replace(/<.*?>/g, '').replaceAll('&lt;', '<').replaceAll('&gt;', '>')
+  expect(shown.split(text)).toHaveLength(5)
+})
+
+it('ends a page of long incidents early, and leads to the rest', async () => {
+  const { store, reader } = await setUp()
+  const details = { rank: 0, annotations: ['text', 'x'.repeat(16_000)], generatorUrl: '', rule: null }
+  for (let i = 0; i < 100; i++) store.put(incidentRecord({ alertname: `A${i}` }, t0, t0, { details }), 'own')
+  const first = await reader().list(everything, 1_000, '')
+  const second = await reader().list(everything, 1_000, first.next)
+  expect(JSON.stringify(first).length).toBeLessThan(1_100_000)
+  expect([new Set([...first.incidents, ...second.incidents].map(({ id }) => id)).size, second.next]).toEqual([100, null])
 })

@@ -4,7 +4,7 @@ import { filled, post } from '../exchange.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
-import { markdown } from '../markup.ts'
+import { markdown, withoutMentions } from '../markup.ts'
 import { bytes } from '../size-limit.ts'
 
 const section = struct(
@@ -32,7 +32,7 @@ function inherit(entry: WebexOptions, global: ReceiverGlobals, report: Report): 
 function open(options: WebexOptions, { client }: IntegrationDependencies): Send {
   return async ({ texts, plain, signal }) => {
     const content =
-      plain === null ? { markdown: texts.say(options.message, bytes(7439)) } : { text: plain.text({ escape: markdown.withoutMentions }) }
+      plain === null ? { markdown: texts.say(options.message, bytes(7439)) } : { text: plain.text({ escape: withoutMentions }) }
     const json = { ...content, ...filled({ roomId: texts.fill(options.room_id) }) }
     // 423: the room is locked for a moment
     await post(client, { url: options.api_url, json }, signal, { temporary: [408, 423] })

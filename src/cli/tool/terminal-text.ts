@@ -1,0 +1,12 @@
+// Labels, annotations and comments come from outside. Their control characters could rewrite the screen, or set the clipboard.
+
+/** This form is also valid within a string of JSON. */
+const escapeOf = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+
+/** For a cell of a table, or another part of one line. */
+export const oneLine = (text: string): string => text.replace(/[\t\r\n]/g, ' ').replace(/\p{Cc}/gu, escapeOf)
+
+/** Keeps tabs, line ends, and the colours of json-difference.ts. */
+export const forTerminal = (text: string): string =>
+  // oxlint-disable-next-line no-control-regex
+  text.replace(/(?![\t\n]|\r\n|\x1b\[0(?:;3[123])?m)\p{Cc}/gu, escapeOf)
