@@ -24,7 +24,7 @@ import { stateMetrics, type StateMetrics } from './state-metrics.ts'
 import type { GossipedState, StateOptions } from './state-options.ts'
 import { limits } from '../base/limits.ts'
 import { memoryExcess } from '../base/memory/client-memory.ts'
-import { checkPatterns, patternBytes } from '../model/matching.ts'
+import { checkPatterns, keptPatternBytes } from '../model/matching.ts'
 
 export type SilenceOptions = StateOptions &
   Readonly<{
@@ -47,7 +47,8 @@ type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: num
 /** A silence with its encoding, its compiled matchers and its entries in the index, and its share of a list of all silences. */
 function memoryOfSilence({ matcherSets, annotations }: Silence, encodedBytes: number): number {
   const ownBytes = 1_500 + 5 * encodedBytes + 100 * Object.keys(annotations).length
-  return matcherSets.flat().reduce((sum, matcher) => sum + 400 + patternBytes(matcher), ownBytes)
+  // A pattern grows while it is used
+  return matcherSets.flat().reduce((sum, matcher) => sum + 400 + 2 * keptPatternBytes(matcher), ownBytes)
 }
 
 /** How long ended silences are remembered, because no peer is away for longer. */
