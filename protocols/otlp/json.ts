@@ -2,6 +2,7 @@
 // 64-bit integers as strings, ids of traces and spans in hexadecimal, and names in camelCase (snake_case is accepted too).
 import { PromhiveError } from '../../src/base/errors.ts'
 import { ProtoWriter } from '../remote/protobuf.ts'
+import { itemsOf, membersOf, parseInPieces } from './json-pieces.ts'
 
 type Scalar = 'text' | 'bool' | 'int' | 'uint' | 'sint' | 'fixed' | 'double' | 'hex' | 'base64' | 'temporality'
 type Fields = Readonly<Record<string, readonly [field: number, type: Scalar | (() => Fields)]>>
@@ -90,16 +91,8 @@ const depthMax = 100
 
 /** Throws PromhiveError DECODE, which names the invalid field. */
 export function protobufOfJson(body: Uint8Array): Uint8Array {
-  let root: unknown
-  try {
-    // Times in nanoseconds have more digits than JavaScript's numbers can hold. Quoting them keeps all digits.
-    const text = utf8.decode(body).replace(/(?<!\\)"\s*:\s*(-?\d{16,})(?=\s*[,}\]])/g, '":"$1"')
-    root = JSON.parse(text)
-  } catch (thrown) {
-    throw new PromhiveError('DECODE', `cannot read the request as JSON: ${(thrown as Error).message}`, {}, thrown)
-  }
   const writer = new ProtoWriter(body.length)
-  writeMessage(writer, root, request, [])
+  writeMessage(writer, parseInPieces(body), request, [])
   return writer.written()
 }
 
@@ -107,14 +100,14 @@ const wrong = (path: readonly string[], wanted: string): PromhiveError =>
   new PromhiveError('DECODE', `cannot read the request: ${path.join('.') || 'it'} is not ${wanted}`, { path: path.join('.') })
 
 function writeMessage(w: ProtoWriter, given: unknown, fields: Fields, path: readonly string[]): void {
-  if (typeof given !== 'object' || given === null || Array.isArray(given)) throw wrong(path, 'an object')
+  const members = membersOf(given)
+  if (members === null) throw wrong(path, 'an object')
   if (path.length > depthMax) throw wrong(path.slice(0, 8), `of at most ${depthMax} levels`)
-  for (const [name, inner] of Object.entries(given)) {
+  for (const [name, inner] of members) {
     const camel = name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
     if (!Object.hasOwn(fields, camel) || inner === null) continue
     const [field, type] = fields[camel]!
-    const all: readonly unknown[] = Array.isArray(inner) ? inner : [inner]
-    for (const one of all) {
+    for (const one of itemsOf(inner) ?? [inner]) {
       if (typeof type === 'string') writeScalar(w, field, type, one, [...path, name])
       else w.message(field, () => writeMessage(w, one, type(), [...path, name]))
     }
@@ -196,5 +189,3 @@ function bytesOf(given: unknown, path: readonly string[]): Uint8Array {
   }
   throw wrong(path, 'base64')
 }
-
-const utf8 = new TextDecoder('utf-8')

@@ -7,7 +7,7 @@ import { compileLimit, memoryExcess } from '../base/memory/client-memory.ts'
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import type { Matcher, MatchKind } from './matcher.ts'
 import { compileRegex, type Regex } from './regex.ts'
-import { regexPrefix, regexShape, type Glob, type Shape } from './regex-shape.ts'
+import { isPrefix, regexPrefix, regexShape, type Glob, type Shape } from './regex-shape.ts'
 import { regexBytes } from '../base/memory/regex-size.ts'
 
 export interface CompiledMatcher {
@@ -45,7 +45,7 @@ export function compileMatcher(matcher: Matcher): CompiledMatcher {
   const key = kind + keyPart(name) + '\xff' + value
   const known = remembered.get(key)
   if (known !== undefined) return known
-  return threadCaches.compiled.keep(remembered, key, compilePattern(matcher), patternBytes(matcher) * keptShare)
+  return threadCaches.compiled.keep(remembered, key, compilePattern(matcher), keptPatternBytes(matcher))
 }
 
 /** About the memory that compiling the pattern of a matcher takes; 0 if it has none. The pattern need not be valid. */
@@ -53,6 +53,9 @@ export function patternBytes({ kind, value }: Matcher): number {
   if (kind === '=' || kind === '!=') return 0
   return patternSizes.get(value) ?? threadCaches.compiled.keep(patternSizes, value, measurePattern(value))
 }
+
+/** The part of `patternBytes` that the compiled matcher holds. */
+export const keptPatternBytes = (matcher: Matcher): number => patternBytes(matcher) * keptShare
 
 /** Returns the memory of a request's patterns. Throws BAD_REQUEST if that is too much. @param bytes that of its earlier ones. */
 export function checkPatterns(matchers: readonly Matcher[], bytes = 0): number {
@@ -148,7 +151,6 @@ function compilePattern(matcher: Matcher): CompiledMatcher {
 function anyOf(literals: readonly string[], globs: readonly Glob[]): Test {
   const inSet = oneOf(literals)
   if (globs.length === 0) return inSet
-  const isPrefix = ({ literals: parts, gaps }: Glob): boolean => parts.length === 1 && gaps[0] === 'none' && gaps[1] !== 'none'
   const prefixes = globs.length > fewGlobs ? globs.filter(isPrefix) : []
   const tests = (prefixes.length === 0 ? globs : globs.filter((glob) => !isPrefix(glob))).map(globTest)
   if (prefixes.length > 0) tests.push(prefixTest(prefixes))
@@ -162,8 +164,7 @@ function anyOf(literals: readonly string[], globs: readonly Glob[]): Test {
 const fewGlobs = 8
 /** If there are more alternatives, RE2 is used, because it reads a value only once and not once for each alternative. */
 const manyGlobs = 64
-const hasManyGlobs = ({ globs }: Shape): boolean =>
-  globs.filter(({ literals, gaps }) => literals.length !== 1 || gaps[0] !== 'none').length > manyGlobs
+const hasManyGlobs = ({ globs }: Shape): boolean => globs.filter((glob) => !isPrefix(glob)).length > manyGlobs
 
 /** Tests many alternatives such as `literal.*` and `literal.+` at once, with one lookup for each length of literals. */
 function prefixTest(globs: readonly Glob[]): Test {

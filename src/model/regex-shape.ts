@@ -21,6 +21,7 @@ export type Shape = Readonly<{
   foldCase: boolean
 }>
 
+/** Prefixes do not count, because they are tested together. */
 const globsMax = 4096
 /** Limits: written alternatives, alternatives that result from combining groups, and parts of one alternative. */
 const alternativesMax = 100_000
@@ -54,8 +55,11 @@ export function regexShape(source: string): Shape | null {
     if (glob.gaps.every((gap) => gap === 'none')) literals.push(glob.literals.join(''))
     else globs.push(glob)
   }
-  return globs.length > globsMax ? null : { literals, globs, foldCase }
+  return globs.filter((glob) => !isPrefix(glob)).length > globsMax ? null : { literals, globs, foldCase }
 }
+
+/** `literal.*` or `literal.+` */
+export const isPrefix = ({ literals, gaps }: Glob): boolean => literals.length === 1 && gaps[0] === 'none'
 
 /**
  * Text with which every matching value of an anchored pattern starts, as far as this is easy to see; '' if it is unknown.

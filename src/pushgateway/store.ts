@@ -4,7 +4,7 @@
 // Source: pushgateway storage/diskmetricstore.go, client_golang prometheus/registry.go.
 import { appendAll } from '../base/append-all.ts'
 import { PromhiveError } from '../base/errors.ts'
-import { compareLabels, compareText, labelsKey, labelValue, quote, withoutLabels, type Labels } from '../model/labels.ts'
+import { compareLabels, compareText, labelsKey, labelValue, quote, trimmed, withoutLabels, type Labels } from '../model/labels.ts'
 import { valuesOf, type FamilyType, type PushedFamily, type PushedMetric } from '../../protocols/exposition/families.ts'
 import { describeMetric, familyProblem } from './family-check.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
@@ -269,7 +269,7 @@ function inGroup(family: PushedFamily, group: GroupLabels): PushedFamily {
       if (!group.has(metric.labels[i]!)) pairs.push([metric.labels[i]!, metric.labels[i + 1]!])
     // Here, empty values are kept, because they prevent a scrape from adding the label
     if (!pairs.some(([name]) => name === 'instance')) pairs.push(['instance', ''])
-    return { ...metric, labels: pairs.sort(([a], [b]) => compareText(a, b)).flat() }
+    return { ...metric, labels: trimmed(pairs.sort(([a], [b]) => compareText(a, b)).flat()) }
   })
   return { ...family, metrics }
 }

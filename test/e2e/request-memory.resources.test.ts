@@ -1,7 +1,9 @@
 // Whatever a client sends, a server with a memory limit refuses what does not fit, says why, and stays within the limit.
+// It serves what real clients send.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { isLong } from '../support/long-tests.ts'
 import { costlyRequests } from '../support/overload/bodies.ts'
+import { ordinaryRequests } from '../support/overload/ordinary-requests.ts'
 import { freePort, Process, until } from '../support/processes.ts'
 import { node, program, ServerHome } from '../support/server.ts'
 import { mebibytesOf } from '../support/usage.ts'
@@ -29,12 +31,11 @@ async function start(limit) {
   const peakMib = () => mebibytesOf(server.process.pid, 'VmHWM')
   const idleMib = peakMib()
   let round = 0
+  const request = (made) => send(`http://${addresses[made.to] ?? server.address}${made.path}`, made)
   return {
     growthMib: () => peakMib() - idleMib,
-    send(name, size) {
-      const request = costlyRequests[name].make(size, round++)
-      return send(`http://${addresses[request.to] ?? server.address}${request.path}`, request)
-    },
+    request,
+    send: (name, size) => request(costlyRequests[name].make(size, round++)),
     [Symbol.asyncDispose]: async () => (await server.stop('SIGKILL'), home.remove()),
   }
 }
@@ -121,6 +122,17 @@ it.each([
   const responses = await Promise.all(Array.from({ length: 20 }, () => server.send(name, size)))
   expect(responses.filter((response) => !/^(200|400 .*cannot store|503 .*GOMEMLIMIT)/.test(response))).toEqual([])
   expect(responses.some((response) => response.startsWith('200'))).toBe(true)
+  expect(server.growthMib()).toBeLessThan(growthMibMax)
+})
+
+it.each(Object.keys(ordinaryRequests))('%s of real clients are served in a container of 256 MiB', async (kind) => {
+  await using server = await start('230MiB')
+  const refused = []
+  for (const [name, { make, together }] of Object.entries(ordinaryRequests[kind])) {
+    const responses = await Promise.all(Array(together).fill(make()).map(server.request))
+    refused.push(...responses.filter((response) => !response.startsWith('20')).map((response) => `${name}: ${response.slice(0, 200)}`))
+  }
+  expect(refused).toEqual([])
   expect(server.growthMib()).toBeLessThan(growthMibMax)
 })
 

@@ -19,7 +19,7 @@ export async function readJson(request: BodySource, what: string): Promise<unkno
   if (body === null) throw new RequestProblem(413, `the body has more than ${limits.alertsBodyBytesMax} bytes`)
   try {
     if (body.bytes.length === 0) throw missingValue(what)
-    request.memory.reserveParsed(body.bytes, parsingCosts.alerts)
+    await request.memory.acquireParsed(body.bytes, parsingCosts.alerts)
     return JSON.parse(decodeJsonText(body.bytes))
   } catch (thrown) {
     if (thrown instanceof RequestProblem || thrown instanceof MemoryRefusal) throw thrown

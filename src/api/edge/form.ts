@@ -93,7 +93,7 @@ export async function readForm(request: BodySource & Readonly<{ form: Form; quer
   const body = await readBody(request, formBytesMax)
   if (body === null) throw new PromhiveError('TOO_LARGE', 'error parsing form values: http: POST too large', { bytesMax: formBytesMax })
   try {
-    memory.reserveParsed(body.bytes, parsingCosts.form)
+    await memory.acquireParsed(body.bytes, kind === 'multipart/form-data' ? parsingCosts.multipartForm : parsingCosts.form)
     if (kind === 'application/x-www-form-urlencoded') form.add(new TextDecoder().decode(body.bytes))
     // as in Go: parameters of the URL precede those of multipart bodies, but follow those of URL-encoded ones
     form.add(query)

@@ -1,13 +1,22 @@
 // Limits the memory of the requests that are being served at one address. A request reserves its body as that arrives, and what the body
-// will be parsed into before it is parsed. Requests are refused and do not wait, because a waiting one would keep its body.
+// will be parsed into before it is parsed. For that it waits while others have the memory, because Grafana, pushing jobs and senders of
+// alerts do not retry. What waiting requests already hold has a bound of its own, so they cannot block each other.
 import { PromhiveError } from '../../base/errors.ts'
 import { memoryExcess } from '../../base/memory/client-memory.ts'
-import { memoryOf, type TextCost } from '../../base/memory/text-cost.ts'
+import type { TextCost } from '../../base/memory/text-cost.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
+
+type Timers = Readonly<{ after: (delayMs: number, task: () => void) => { cancel(): void } }>
 
 /** Requests up to this size may exceed the limit by a quarter, so that large ones cannot keep alerts or queries out. */
 export const smallBytesMax = 1 << 20
 const smallShare = 1.25
+/** Half of that quarter is kept for bodies, which cannot wait. */
+const smallParsedShare = 1.125
+/** What waiting requests may hold. Very large ones in a row would leave garbage faster than the allocator returns it. */
+const waitingShares = { all: 1 / 4, each: 1 / 16 }
+/** Below the 30 seconds after which Grafana and remote write give up, so that they show the reason. */
+const waitMsMax = 20_000
 /** Parsing takes several times a body's size. Bodies that filled the pool would all be refused then, after taking the memory. */
 const otherBodiesShare = 1 / 4
 
@@ -25,19 +34,62 @@ export class RequestPool {
   reservedBytes = 0
   /** The part of `reservedBytes` that is for bodies as they were sent. */
   bodyBytes = 0
+  /** What waiting requests hold. It is no part of `reservedBytes`. */
+  #waitingBytes = 0
+  /** For each waiting request in order, a function that lets it continue if it fits. */
+  readonly #waiting = new Set<() => void>()
+  readonly #clock: Timers | undefined
   readonly #collect: (() => void) | undefined
   #garbageBytes = 0
 
-  /** @param collect runs a full garbage collection. */
-  constructor(bytesMax = Infinity, collect?: () => void) {
+  /** @param collect runs a full garbage collection. @param clock without it, no request waits. */
+  constructor(bytesMax = Infinity, collect?: () => void, clock?: Timers) {
+    this.#clock = clock
     this.bytesMax = bytesMax
     this.#collect = collect
+  }
+
+  /** Adds `bytes` to a reservation of `heldBytes` if there is room. */
+  take(heldBytes: number, bytes: number, shareIfSmall: number): boolean {
+    if (this.reservedBytes + bytes > this.bytesMax * (heldBytes + bytes <= smallBytesMax ? shareIfSmall : 1)) return false
+    this.reservedBytes += bytes
+    return true
+  }
+
+  /**
+   * Like `take`, but calls `onEnd` with the result later. Returns a function that ends the wait early.
+   * Throws MemoryRefusal if there is no room to wait.
+   */
+  wait(heldBytes: number, bytes: number, onEnd: (isTaken: boolean) => void): () => void {
+    const isTooLarge = heldBytes > Math.max(smallBytesMax, this.bytesMax * waitingShares.each)
+    if (this.#clock === undefined || isTooLarge || this.#waitingBytes + heldBytes > this.bytesMax * waitingShares.all) throw busy(this)
+    const end = (isTaken: boolean): void => {
+      if (!this.#waiting.delete(retry)) return
+      timer.cancel()
+      this.#waitingBytes -= heldBytes
+      if (!isTaken) this.reservedBytes += heldBytes
+      onEnd(isTaken)
+    }
+    const retry = (): void => {
+      if (this.take(0, heldBytes + bytes, smallParsedShare)) end(true)
+    }
+    const timer = this.#clock.after(waitMsMax, () => end(false))
+    this.reservedBytes -= heldBytes
+    this.#waitingBytes += heldBytes
+    this.#waiting.add(retry)
+    this.#wake()
+    return () => end(false)
+  }
+
+  #wake(): void {
+    for (const retry of this.#waiting) retry()
   }
 
   /** V8 frees what small requests leave with the young objects, but may keep that of large ones for a long time. */
   release(bytes: number): void {
     this.reservedBytes -= bytes
     if (bytes > Math.max(smallBytesMax, this.bytesMax / 64)) this.discard(bytes)
+    this.#wake()
   }
 
   /** Counts memory that only a collection frees. */
@@ -57,6 +109,7 @@ export class RequestMemory {
   #pool: RequestPool
   #bytes = 0
   #bodyBytes = 0
+  #endWait: (() => void) | undefined
   /** Counts a chunk of the body that is no longer needed. The rest of a refused body arrives after the release. */
   readonly discard: (bytes: number) => void
 
@@ -77,13 +130,27 @@ export class RequestMemory {
     throw new MemoryRefusal('TOO_LARGE', `cannot accept the request: ${why}. Send less at a time, or raise the limit`)
   }
 
-  /** To be called before memory is allocated. Throws MemoryRefusal. */
+  /** To be called before memory is allocated, by code that cannot wait. Throws MemoryRefusal. */
   reserve(bytes: number): void {
     this.expect(bytes)
-    const pool = this.#pool
-    if (pool.reservedBytes + bytes > pool.bytesMax * (this.#bytes + bytes <= smallBytesMax ? smallShare : 1)) throw busy(pool)
+    if (!this.#pool.take(this.#bytes, bytes, smallShare)) throw busy(this.#pool)
     this.#bytes += bytes
-    pool.reservedBytes += bytes
+  }
+
+  /** Like `reserve`, but waits for some time while other requests have the memory. */
+  async acquire(bytes: number): Promise<void> {
+    this.expect(bytes)
+    if (bytes === 0 || this.#pool.take(this.#bytes, bytes, smallParsedShare)) {
+      this.#bytes += bytes
+      return
+    }
+    await new Promise<void>((resolve, reject) => {
+      this.#endWait = this.#pool.wait(this.#bytes, bytes, (isTaken) => {
+        if (!isTaken) return reject(busy(this.#pool))
+        this.#bytes += bytes
+        resolve()
+      })
+    })
   }
 
   /** To be called for each chunk of the body. Throws MemoryRefusal. */
@@ -96,13 +163,14 @@ export class RequestMemory {
     pool.bodyBytes += bytes
   }
 
-  /** To be called before a text is parsed. Throws MemoryRefusal. */
-  reserveParsed(text: Uint8Array, cost: TextCost): void {
-    if (this.#pool.bytesMax < Infinity) this.reserve(memoryOf(text, cost))
+  /** To be called before a text is parsed. Rejects with MemoryRefusal. */
+  acquireParsed(text: Uint8Array, cost: TextCost): Promise<void> {
+    return this.acquire(this.#pool.bytesMax < Infinity ? Math.ceil(cost(text)) : 0)
   }
 
   /** A handler that has outlived its timeout may still reserve, and nobody would release that. So it no longer counts for the others. */
   release(): void {
+    this.#endWait?.()
     this.#pool.bodyBytes -= this.#bodyBytes
     this.#pool.release(this.#bytes)
     this.#pool = new RequestPool(this.#pool.bytesMax)

@@ -36,7 +36,7 @@ export async function documentText(request: BodySource, bytesMax: number, noun: 
   const body = await readBody(request, bytesMax)
   if (body === null) throw new PromhiveError('TOO_LARGE', `cannot read the ${noun}: it may have ${bytesMax} bytes`)
   try {
-    request.memory.reserveParsed(body.bytes, cost)
+    await request.memory.acquireParsed(body.bytes, cost)
     return utf8Text(body.bytes)
   } catch (thrown) {
     if (thrown instanceof MemoryRefusal) throw thrown
@@ -49,6 +49,6 @@ export async function documentText(request: BodySource, bytesMax: number, noun: 
 /** Like `documentText`, for rules or routes. Checking them compiles their regular expressions. */
 export async function yamlText(request: BodySource, bytesMax: number, noun: string): Promise<string> {
   const text = await documentText(request, bytesMax, noun, parsingCosts.yaml)
-  request.memory.reserve(expansionBytes(text))
+  await request.memory.acquire(expansionBytes(text))
   return text
 }

@@ -92,7 +92,7 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
   const surface = surfaceOf(closing.signal)
   const access =
     source === null ? null : new (await import('./access/guard.ts')).AccessGuard({ source, surface, web: guard, clock, logger })
-  const requestPool = new RequestPool(options.requestBytesMax, options.collectGarbage)
+  const requestPool = new RequestPool(options.requestBytesMax, options.collectGarbage, clock)
   const app = await buildApp(surface, { ...tools, guard, memory, requestPool, access })
   const connections = new Connections(options.connectionsMax, logger, tools.connections)
   const sessions = new Http2Sessions(clock, connections, options.readTimeoutMs)

@@ -31,13 +31,13 @@ export interface BacktestBackend {
 export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBackend }>>): Route[] {
   const { backend, clock } = edge
   const shared = { methods: ['GET', 'POST'], readsOnly: true, right: 'read', forTenants: true, api: true, serverOnly: true } as const
-  const requestOf = (request: ApiRequest): BacktestRequest => {
+  const requestOf = async (request: ApiRequest): Promise<BacktestRequest> => {
     const rules = request.form.first('rules')
     const { rulesBytesMax } = backtestLimits
     if (Buffer.byteLength(rules) > rulesBytesMax)
       throw new PromhiveError('TOO_LARGE', `cannot backtest more than ${rulesBytesMax >> 10} KiB of rules: use promhive tool backtest`)
-    request.memory.reserveParsed(Buffer.from(rules), parsingCosts.yaml)
-    request.memory.reserve(expansionBytes(rules))
+    await request.memory.acquireParsed(Buffer.from(rules), parsingCosts.yaml)
+    await request.memory.acquire(expansionBytes(rules))
     return { rules, origin: originOf(edge, request) }
   }
   return [
@@ -48,7 +48,7 @@ export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBacken
         const startMs = timeOf(request.form, 'start')
         const endMs = Math.min(timeOr(request.form, 'end', Infinity), clock.nowMs())
         if (endMs <= startMs) throw invalidParameter('start', 'must be before the end, and in the past')
-        return success(await backend.backtests.run(requestOf(request), { startMs, endMs }, request.cancellation))
+        return success(await backend.backtests.run(await requestOf(request), { startMs, endMs }, request.cancellation))
       },
     },
     {
@@ -56,7 +56,7 @@ export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBacken
       path: '/api/promhive/backtest/unit_test',
       handler: async (request) => {
         const firing = { atMs: timeOf(request.form, 'time'), alert: request.form.first('alert') }
-        return success(await backend.backtests.unitTest(requestOf(request), firing, request.cancellation))
+        return success(await backend.backtests.unitTest(await requestOf(request), firing, request.cancellation))
       },
     },
   ]

@@ -194,7 +194,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         const { form, cancellation } = request
         const limit = limitOf(form)
         const timeMs = timeOr(form, 'time', clock.nowMs())
-        const options = queryOptions(edge, request, limit)
+        const options = await queryOptions(edge, request, limit)
         const result = await named('query', () => backend.queries.query({ ...options, timeMs }, cancellation))
         return queryResponse(result, form.first('stats'))
       },
@@ -218,7 +218,7 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         const { form, cancellation } = request
         const limit = limitOf(form)
         const { startMs, endMs, stepMs } = rangeOf(form)
-        const options = queryOptions(edge, request, limit)
+        const options = await queryOptions(edge, request, limit)
         const result = await named('query', () =>
           backend.queries.queryRange({ ...options, startMs, endMs, stepMs, asColumns: form.first('columns') === '1' }, cancellation),
         )
@@ -341,7 +341,7 @@ function costRoutes(edge: Edge): ApiRoute[] {
       const { form, cancellation } = request
       const limit = limitOf(form)
       const requested = range(form)
-      const options = queryOptions(edge, request, limit)
+      const options = await queryOptions(edge, request, limit)
       const { estimate, warnings } = await named('query', () => backend.queries.cost(options, requested, cancellation))
       return success({ estimate }, [...warnings, ...statsWarnings(form.first('stats'))])
     },
@@ -391,7 +391,7 @@ export function queryPlanRoute(edge: Edge): Route {
       const { form, cancellation } = request
       const timeMs = timeOr(form, 'time', edge.clock.nowMs())
       const range = form.first('step') === '' ? { startMs: timeMs, endMs: timeMs, stepMs: 0 } : rangeOf(form)
-      const options = queryOptions(edge, request, 0)
+      const options = await queryOptions(edge, request, 0)
       const { plan, warnings } = await named('query', () => edge.backend.queries.explain(options, range, cancellation))
       return success(plan, warnings)
     },
@@ -420,7 +420,7 @@ function stepOf(form: Form): number {
   }
 }
 
-function queryOptions(edge: Edge, request: ApiRequest, limit: number): QueryOptions {
+async function queryOptions(edge: Edge, request: ApiRequest, limit: number): Promise<QueryOptions> {
   const { form } = request
   const timeoutMs = durationOr(form, 'timeout')
   if (timeoutMs !== null && timeoutMs <= 0) {
@@ -437,7 +437,7 @@ function queryOptions(edge: Edge, request: ApiRequest, limit: number): QueryOpti
     // as in Prometheus, zero and negative values select the server's default
     if (lookbackMs <= 0) lookbackMs = null
   }
-  request.memory.reserve(planBytes(form.first('query')))
+  await request.memory.acquire(planBytes(form.first('query')))
   const stats = form.first('stats')
   return {
     query: form.first('query'),

@@ -70,7 +70,7 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
           if (body === null) return plainError(413, `request body exceeds the ${readRequestBytesMax} bytes limit`)
           let request: ReadRequest
           try {
-            memory.reserve(snappyLength(body.bytes, readRequestBytesMax).length * memoryPerByte)
+            await memory.acquire(snappyLength(body.bytes, readRequestBytesMax).length * memoryPerByte)
             request = decodeReadRequest(body.bytes)
             checkPatterns(request.queries.flatMap(({ matchers }) => matchers))
           } catch (thrown) {

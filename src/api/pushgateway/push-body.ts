@@ -1,11 +1,11 @@
 // Reads the body of a push: the text format, or protobuf if the content type says so; optionally compressed with gzip or framed snappy.
 import { crc32c } from '../../base/crc32c.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { parsingCosts } from '../../base/memory/text-cost.ts'
 import { readPushedProtobuf, readPushedText, type PushedFamily } from '../../../protocols/exposition/families.ts'
 import { snappyLength, unsnappy } from '../../../protocols/remote/snappy.ts'
 import { decompress, readBody, type BodySource } from '../edge/read-body.ts'
 import type { RequestMemory } from '../edge/request-memory.ts'
+import { pushedProtobufCost, pushedTextCost } from './push-cost.ts'
 
 export type PushBody = Readonly<{ bytesReceived: number; /** Throws SCRAPE where they are broken. */ families: () => PushedFamily[] }>
 
@@ -27,7 +27,7 @@ export async function readPush({ raw, memory }: BodySource, utf8Names: boolean):
       /^application\/vnd\.google\.protobuf\b/.test(type) &&
       /proto="?io\.prometheus\.client\.MetricFamily"?/.test(type) &&
       /encoding="?delimited"?/.test(type)
-    memory.reserveParsed(bytes, isProtobuf ? parsingCosts.pushedProtobuf : parsingCosts.pushedText)
+    await memory.acquireParsed(bytes, isProtobuf ? pushedProtobufCost : pushedTextCost)
     return {
       bytesReceived: body.bytes.length,
       families: () => (isProtobuf ? readPushedProtobuf(bytes, utf8Names) : readPushedText(bytes, utf8Names)),

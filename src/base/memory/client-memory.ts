@@ -5,7 +5,7 @@ const parts = {
   /** The bodies of all requests at one address, and what they are parsed into. Also one query or pattern while it is compiled. */
   requests: 1 / 5,
   /** Pushed metrics, inside `promhive serve` and in `promhive pushgateway`. */
-  embeddedPushes: 1 / 8,
+  embeddedPushes: 1 / 5,
   pushes: 1 / 3,
   silences: 1 / 8,
   /** The size of the record of incidents. About half of it is in memory. */

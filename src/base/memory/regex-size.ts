@@ -3,6 +3,8 @@
 
 /** For one instruction, with the garbage of compiling it. */
 const instructionBytes = 500
+/** A run of plain characters is one node of the syntax tree. Lists of hosts or pods have little else. */
+const literalBytes = 200
 const patternBytes = 6_000
 /** What a Unicode class weighs, in instructions. */
 const unicodeClassSize = 50
@@ -10,21 +12,26 @@ const unicodeClassSize = 50
 const repetitionsMax = 1_000
 
 /** The pattern need not be valid. */
-export const regexBytes = (source: string): number => patternBytes + instructionsOf(source).count * instructionBytes
+export function regexBytes(source: string): number {
+  const { count, literals } = instructionsOf(source)
+  return patternBytes + (count - literals) * instructionBytes + literals * literalBytes
+}
 
 /** The part of `regexBytes` that the length of a text does not show. The text may have several patterns, and other things. */
 export const expansionBytes = (text: string): number => (/\{\d|\\[pP]/.test(text) ? instructionsOf(text).added * instructionBytes : 0)
 
 /** `added` are those for repetitions and Unicode classes. */
-function instructionsOf(source: string): { count: number; added: number } {
+function instructionsOf(source: string): { count: number; added: number; literals: number } {
   const piece = /\\[pP](?:\{[\w^]*\}|.)|\\x\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\]){0,1000}\]|\{(\d+)(?:,(\d*))?\}|./gs
   /** The count at the start of each open group. */
   const groupStarts: number[] = []
   let count = 0
   let pieces = 0
+  let literals = 0
   let lastSize = 0
   for (const [text, least, most] of source.matchAll(piece)) {
     pieces++
+    if (/^(?:[\w:/-]|\\\W)$/.test(text)) literals++
     if (least !== undefined) {
       const copies = Math.min(Math.max(Number(least), Number(most ?? 0), 1), repetitionsMax)
       // An optional copy also has a branch
@@ -38,5 +45,5 @@ function instructionsOf(source: string): { count: number; added: number } {
       lastSize = 1
     }
   }
-  return { count, added: count - pieces }
+  return { count, added: count - pieces, literals }
 }

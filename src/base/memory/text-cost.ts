@@ -1,29 +1,84 @@
 // Estimates from the bytes of a text how much memory it takes once it is parsed. Its size says little: three bytes of YAML can take two
-// kilobytes. So the characters that begin or separate values have weights, wherever they are. The weights are measured growth of the
-// process, with garbage; test/e2e/request-memory.resources.test.ts checks them with the worst known texts.
+// kilobytes. So the characters that begin or separate values have weights. The weights are measured growth of the process, with garbage.
+// request-memory.resources.test.ts checks them from both sides: with the worst known texts, and with the largest requests of real clients.
 
-/** Bytes of memory, by the value of a byte. */
-export type TextCost = Uint16Array
+/** Returns bytes of memory. */
+export type TextCost = (text: Uint8Array) => number
+/** What each of the characters in a key costs, in addition to the cost of every byte. */
+type Marks = Readonly<Record<string, number>>
 
-/** @param marks what each of the characters in a key costs in addition to `perByte`. */
-function weights(perByte: number, marks: Readonly<Record<string, number>>): TextCost {
-  const cost = new Uint16Array(256).fill(perByte)
-  for (const [characters, bytes] of Object.entries(marks)) for (const byte of Buffer.from(characters)) cost[byte]! += bytes
-  return cost
+const [lineFeed, quote, hash, percent, ampersand, apostrophe, backslash, backtick, bar] = Buffer.from('\n"#%&\'\\`|')
+
+function tableOf(marks: Marks): Uint16Array {
+  const table = new Uint16Array(256)
+  for (const [characters, bytes] of Object.entries(marks)) for (const byte of Buffer.from(characters)) table[byte] = bytes
+  return table
+}
+
+/** Counts the marks wherever they are. */
+export function weights(perByte: number, marks: Marks): TextCost {
+  const table = tableOf(marks)
+  return (text) => {
+    let bytes = perByte * text.length
+    for (let i = 0; i < text.length; i++) bytes += table[text[i]!]!
+    return bytes
+  }
+}
+
+/** The copies of a longer string wait for a full collection. */
+const longString = { lengthMin: 16 << 10, perByte: 8 }
+
+/** Counts the marks outside of strings: URLs, times and queries are full of them. */
+function jsonWeights(perByte: number, marks: Marks): TextCost {
+  const table = tableOf(marks)
+  return (text) => {
+    let bytes = perByte * text.length
+    for (let i = 0; i < text.length; i++) {
+      bytes += table[text[i]!]!
+      if (text[i] !== quote) continue
+      const start = i++
+      while (i < text.length && text[i] !== quote) i += text[i] === backslash ? 2 : 1
+      if (i - start >= longString.lengthMin) bytes += (i - start) * (longString.perByte - perByte)
+    }
+    return bytes
+  }
+}
+
+const queryMarks = tableOf({ '(){}[],+-*/%^<>=!@:"\'`': 400 })
+const alternativeBytes = 400
+const hexValue = (digit = 0): number => (digit & 15) + (digit > 0x39 ? 9 : 0)
+
+/** A URL-encoded form with the syntax trees of its queries. In a string, such as a variable of Grafana, only the alternatives count. */
+function formCost(text: Uint8Array): number {
+  let bytes = 5 * text.length
+  /** The character that ends the current string or comment. */
+  let closing: number | undefined
+  let isEscaped = false
+  for (let i = 0; i < text.length; i++) {
+    if (text[i] === ampersand) [closing, isEscaped] = [undefined, false]
+    const byte = text[i] === percent ? ((hexValue(text[++i]) << 4) | hexValue(text[++i])) & 0xff : text[i]!
+    if (closing === undefined) {
+      bytes += queryMarks[byte]!
+      if (byte === hash) closing = lineFeed
+      else if (byte === quote || byte === apostrophe || byte === backtick) closing = byte
+    } else if (isEscaped) isEscaped = false
+    else if (byte === closing) closing = undefined
+    else if (byte === bar) bytes += alternativeBytes
+    else isEscaped = byte === backslash && (closing === quote || closing === apostrophe)
+  }
+  return bytes
 }
 
 /** While a text is parsed and checked. */
 export const parsingCosts = {
-  /** Includes the syntax tree of a query, whose operators may be escaped. */
-  form: weights(5, { '%({[,': 400, '\n': 200 }),
-  json: weights(4, { '{[,:': 80 }),
-  alerts: weights(8, { '{[,:': 150 }),
-  /** Each object may be a panel, which gets all defaults. */
+  form: formCost,
+  multipartForm: weights(5, { '%({[,': 400, '\n': 200 }),
+  /** It is parsed in pieces, so only its form as protobuf and its samples stay. */
+  otlpJson: jsonWeights(1.5, { ',': 25 }),
+  alerts: jsonWeights(4, { '{': 300, '[:': 150, ',': 50 }),
+  /** Each object may be a panel, which gets all defaults. A draft has its dashboard in a string. */
   dashboard: weights(10, { '{': 1_500, '[,:': 200 }),
   yaml: weights(30, { '{[': 1_400, '}],:-?\n': 800, '"\'&*!': 200 }),
-  pushedText: weights(12, { '\n': 1_000, '=': 150 }),
-  /** 0x22 is the tag of a metric, and 0 an empty family. */
-  pushedProtobuf: weights(25, { '\x22': 1_000, '\0': 60 }),
 } as const
 
 /** As long as a saved document is in use. */
@@ -32,9 +87,3 @@ export const keepingCosts = {
   /** With syntax trees, templates, and the state of running rules and routes. */
   yaml: weights(8, { ':': 1_500, '({+*/': 700, ',': 200 }),
 } as const
-
-export function memoryOf(text: Uint8Array, cost: TextCost): number {
-  let bytes = 0
-  for (let i = 0; i < text.length; i++) bytes += cost[text[i]!]!
-  return bytes
-}

@@ -2,7 +2,7 @@
 
 import { quote } from '../../model/labels.ts'
 import type { MatchKind, Matcher } from '../../model/matcher.ts'
-import { compileMatcher, patternBytes } from '../../model/matching.ts'
+import { compileMatcher, keptPatternBytes, patternBytes } from '../../model/matching.ts'
 import { messageOf } from '../../base/errors.ts'
 import { unquoteString } from '../lex/string.ts'
 import { canBeLabelName, type Token } from '../lex/token.ts'
@@ -61,7 +61,9 @@ function parseMatcher(tokens: TokenStream): Matcher | null {
   const value = tokens.expect('string', 'label matching', 'string')
   const matcher = { name, kind: sign.kind, value: unquoteString(value.text) }
   if (matcher.kind === '=' || matcher.kind === '!=') return matcher
-  tokens.reserve(patternBytes(matcher), value)
+  // Dashboards repeat a long variable in each selector
+  tokens.reserve(tokens.patterns.has(matcher.value) ? keptPatternBytes(matcher) : patternBytes(matcher), value)
+  tokens.patterns.add(matcher.value)
   try {
     compileMatcher(matcher)
     return matcher

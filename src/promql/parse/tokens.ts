@@ -16,6 +16,8 @@ export class TokenStream {
   readonly problems: Problem[] = []
   /** For error messages about a duration: where it is, and what was expected. */
   durationContext: readonly [context: string, expected: string] = ['', '']
+  /** The regular expressions so far. */
+  readonly patterns = new Set<string>()
   readonly #lexer: Lexer
   #ahead: Token | null = null
   #depth = 0

@@ -5,7 +5,7 @@ import type { DocumentData, DocumentsBackend } from '../../api/prometheus/rules/
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { clientBytes } from '../../base/memory/client-memory.ts'
-import { keepingCosts, memoryOf } from '../../base/memory/text-cost.ts'
+import { keepingCosts } from '../../base/memory/text-cost.ts'
 import type { Sharing } from '../../documents/changes.ts'
 import type { DocumentFolder, FolderDependencies } from '../../documents/folder.ts'
 import { kindNames, openFolder, protectSecrets, type KindName } from '../../documents/kinds.ts'
@@ -25,10 +25,10 @@ export type DocumentDependencies = FolderDependencies &
 const ownedKinds = kindNames.filter((kind) => kind !== 'sharedDashboards')
 const unreadableNotice = 'Some saved rules, routes or dashboards cannot be read, and have no effect. Save them again.'
 
-const yamlInUse = (text: string): number => memoryOf(Buffer.from(text), keepingCosts.yaml) + expansionBytes(text)
+const yamlInUse = (text: string): number => keepingCosts.yaml(Buffer.from(text)) + expansionBytes(text)
 /** Dashboards are only parsed when they are opened. */
 const memoryInUse = {
-  dashboards: (text: string) => memoryOf(Buffer.from(text), keepingCosts.text),
+  dashboards: (text: string) => keepingCosts.text(Buffer.from(text)),
   rules: yamlInUse,
   alertmanager: yamlInUse,
 }

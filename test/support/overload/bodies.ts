@@ -5,21 +5,21 @@ import { protobufOfJson } from '../../../protocols/otlp/json.ts'
 import { ProtoWriter } from '../../../protocols/remote/protobuf.ts'
 import { compressed, encodeV1, encodeV2 } from '../remote-write.ts'
 
-const list = (count, item) => Array.from({ length: count }, (_, i) => item(i))
-const [jsonType, protobufType] = [{ 'content-type': 'application/json' }, { 'content-type': 'application/x-protobuf' }]
-const form = (path, fields) => ({ path, body: new URLSearchParams(fields) })
+export const list = (count, item) => Array.from({ length: count }, (_, i) => item(i))
+export const [jsonType, protobufType] = [{ 'content-type': 'application/json' }, { 'content-type': 'application/x-protobuf' }]
+export const form = (path, fields) => ({ path, body: new URLSearchParams(fields) })
 const json = (path, value) => ({ path, headers: jsonType, body: typeof value === 'string' ? value : JSON.stringify(value) })
 const tree = (count, leaf, from = 0) =>
   count === 1 ? leaf(from) : `(${tree(count >> 1, leaf, from)}+${tree(count - (count >> 1), leaf, from + (count >> 1))})`
 
 const push = (round, body, headers = {}) => ({ to: 'pushgateway', path: `/metrics/job/j${round}`, body, headers })
-const alerts = (value) => ({ to: 'alertmanager', ...json('/api/v2/alerts', value) })
-const silence = (matchers, comment = 'c') => ({
+export const alerts = (value) => ({ to: 'alertmanager', ...json('/api/v2/alerts', value) })
+export const silence = (matchers, comment = 'c') => ({
   to: 'alertmanager',
   ...json('/api/v2/silences', { matchers, comment, createdBy: 'a', startsAt: '2020-01-01', endsAt: '2999-01-01' }),
 })
-const group = (round, rules) => ({ path: '/config/v1/rules/n', body: `name: g${round}\nrules:\n${rules}` })
-const dashboard = (round, panels) => ({
+export const group = (round, rules) => ({ path: '/config/v1/rules/n', body: `name: g${round}\nrules:\n${rules}` })
+export const dashboard = (round, panels) => ({
   method: 'PUT',
   path: `/api/promhive/dashboard/source?uid=d${round}`,
   headers: { 'if-none-match': '*' },
@@ -36,7 +36,7 @@ const points = (count, round) =>
     attributes: [{ key: 'i', value: { stringValue: `${round}-${i}` } }],
   }))
 
-function readRequest(queries, matchers, pattern) {
+export function readRequest(queries, matchers, pattern) {
   const out = new ProtoWriter(1 << 16)
   const matcher = (text) => out.message(3, () => (out.int64(1, 2), out.data(2, Buffer.from('a')), out.data(3, Buffer.from(text))))
   for (let query = 0; query < queries; query++) out.message(1, () => list(matchers, (i) => matcher(pattern(query * matchers + i))))
@@ -63,17 +63,17 @@ export const costlyRequests = {
       body: frame,
     }
   }),
-  'push of series': costly(40_000, (n, round) => push(round, list(n, (i) => `job_items{id="${i}"} ${i}\n`).join(''))),
+  'push of series': costly(80_000, (n, round) => push(round, list(n, (i) => `job_items{id="${i}"} ${i}\n`).join(''))),
   'push of families': costly(60_000, (n, round) => push(round, list(n, (i) => `m${i} 1\n`).join(''))),
-  'push of labels': costly(300_000, (n, round) => push(round, list(n / 20, (i) => `m{${list(20, (k) => `l${k}="${i}"`)}} 1\n`).join(''))),
-  'push of buckets': costly(60_000, (n, round) =>
+  'push of labels': costly(400_000, (n, round) => push(round, list(n / 20, (i) => `m{${list(20, (k) => `l${k}="${i}"`)}} 1\n`).join(''))),
+  'push of buckets': costly(80_000, (n, round) =>
     push(round, `# TYPE h histogram\n${list(n, (i) => `h_bucket{i="${i >> 4}",le="${i & 15}"} 1\n`).join('')}`),
   ),
   'push of a text': costly(8_000_000, (n, round) => push(round, gzipSync(`m{a="${'x'.repeat(n)}"} 1\n`), { 'content-encoding': 'gzip' })),
   'push with a long path': costly(2_000, (n, round) =>
     push(`${round}${list(200, (i) => `/l${i}/value`).join('')}`, list(n, (i) => `m${i} 1\n`).join('')),
   ),
-  'push in protobuf': costly(50_000, (n, round) => {
+  'push in protobuf': costly(100_000, (n, round) => {
     const metrics = list(n, (i) => ({ labels: ['i', `${i}`], rest: Uint8Array.of(18, 0) }))
     return push(round, writePushedProtobuf([{ name: 'm', help: '', unit: '', type: 'GAUGE', metrics }]), {
       'content-type': 'application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited',
@@ -141,10 +141,10 @@ export const costlyRequests = {
   'query of patterns': costly(4_000, (n) => form('/api/v1/query', { query: `m{${list(n, (i) => `a=~"b+${i}"`)}}` })),
   'query of repetitions': costly(80, (n) => form('/api/v1/query', { query: `m{a=~"${'a{1000}'.repeat(n)}"}` })),
   'query of classes': costly(2_000, (n) => form('/api/v1/query', { query: `m{a=~\`${'\\pL'.repeat(n)}\`}` })),
-  'query of alternatives': costly(70_000, (n) =>
+  'query of alternatives': costly(120_000, (n) =>
     form('/api/v1/query', { query: `m{a=~"${list(n, (i) => `host-${i}\\\\.lan`).join('|')}"}` }),
   ),
-  'query of combinations': costly(100_000, (n) => form('/api/v1/query', { query: `m{a=~"[0-9][0-9][0-9]${'a'.repeat(n)}"}` })),
+  'query of combinations': costly(150_000, (n) => form('/api/v1/query', { query: `m{a=~"[0-9][0-9][0-9]${'a'.repeat(n)}"}` })),
   'syntax tree': costly(20_000, (n) => form('/api/v1/parse_query', { query: tree(n, () => 'm') })),
   'parts of a query': costly(20_000, (n) => form('/api/promhive/query_parts', { query: tree(n, () => 'm') })),
   'selectors of series': costly(100, (n) =>
@@ -170,8 +170,8 @@ export const costlyRequests = {
     headers: { 'content-type': 'application/x-protobuf;proto=io.prometheus.write.v2.Request' },
     body: compressed(encodeV2(series(n, round))),
   })),
-  'OTLP in JSON': costly(50_000, (n, round) => json('/api/v1/otlp/v1/metrics', otlp(points(n, round)))),
-  'OTLP of empty points': costly(400_000, (n) => json('/api/v1/otlp/v1/metrics', otlp(list(n, () => ({}))))),
+  'OTLP in JSON': costly(150_000, (n, round) => json('/api/v1/otlp/v1/metrics', otlp(points(n, round)))),
+  'OTLP of empty points': costly(2_000_000, (n) => json('/api/v1/otlp/v1/metrics', otlp(list(n, () => ({}))))),
   'OTLP in protobuf': costly(350_000, (n, round) => ({
     path: '/api/v1/otlp/v1/metrics',
     headers: { ...protobufType, 'content-encoding': 'gzip' },

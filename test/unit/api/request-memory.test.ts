@@ -8,6 +8,7 @@ import { readBody } from '../../../src/api/edge/read-body.ts'
 import { RequestMemory, RequestPool } from '../../../src/api/edge/request-memory.ts'
 import { startEdge } from '../../../src/api/edge/server.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
 
 const mib = 1 << 20
@@ -88,6 +89,47 @@ it('gives no memory to a body that is only announced', async () => {
   const response = await server.post(7 * mib)
   await stalled.abort()
   expect(response).toEqual([200, null])
+})
+
+/** A pool of 8 MiB. `begin` starts a request that has its body, and needs more for parsing. */
+function waitingRoom() {
+  const clock = simulatedClock(0)
+  const pool = new RequestPool(8 * mib, undefined, clock)
+  const requests = []
+  const begin = (bodyBytes, parsedBytes) => {
+    const request = { memory: new RequestMemory(pool), state: 'waiting' }
+    request.memory.reserveBody(bodyBytes)
+    request.memory.acquire(parsedBytes).then(() => (request.state = 'served'), ({ code }) => (request.state = code)) // prettier-ignore
+    requests.push(request)
+    return request.memory
+  }
+  const states = async (afterMs = 1) => (await clock.advance(afterMs), requests.map(({ state }) => state).join())
+  return { pool, begin, states }
+}
+
+it('lets requests wait in order while their bodies fit, and small ones pass', async () => {
+  const { pool, begin, states } = waitingRoom()
+  const [first, second, third, fourth] = [1, 2, 3, 4].map(() => begin(mib, 7 * mib))
+  fourth.release()
+  begin(1_000, 100_000).release()
+  expect(await states()).toBe('served,waiting,waiting,UNAVAILABLE,served')
+  first.release()
+  expect(await states()).toBe('served,served,waiting,UNAVAILABLE,served')
+  second.release()
+  expect(await states()).toBe('served,served,served,UNAVAILABLE,served')
+  third.release()
+  expect([pool.reservedBytes, pool.bodyBytes]).toEqual([0, 0])
+})
+
+it('ends a wait with its request, or after 20 seconds', async () => {
+  const { pool, begin, states } = waitingRoom()
+  const [first, second, third] = [1, 2, 3].map(() => begin(mib, 7 * mib))
+  second.release()
+  expect(await states(19_999)).toBe('served,UNAVAILABLE,waiting')
+  expect(await states(2)).toBe('served,UNAVAILABLE,UNAVAILABLE')
+  first.release()
+  third.release()
+  expect([pool.reservedBytes, pool.bodyBytes]).toEqual([0, 0])
 })
 
 it('loses nothing to a handler that reserves after its timeout', () => {

@@ -14,8 +14,8 @@ it.each([
   ['\\){100}', 100],
   ['a{0,100}', 200],
   ['\\p{Greek}[\\pL\\pN]', 150],
-])('%s weighs about as much as %i characters', (source, length) => {
-  expect(regexBytes(source) / regexBytes('a'.repeat(length))).toBeCloseTo(1, 1)
+])('%s weighs about as much as %i wildcards', (source, length) => {
+  expect(regexBytes(source) / regexBytes('.'.repeat(length))).toBeCloseTo(1, 1)
 })
 
 it('finds no expansion in an ordinary rule', () => {

@@ -74,7 +74,7 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const body = await readBody(request, limits.remoteWriteCompressedBytesMax)
         if (body === null) return plainError(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
         const length = decompressedLength(body.bytes)
-        memory.reserve(length * memoryPerByte)
+        await memory.acquire(length * memoryPerByte)
         const outcome = receiver.receive(message, body.bytes, scope)
         body.release() // all data has been copied into columns
         // The samples wait for the log under a limit of their own, but a longer message is kept until they are stored
@@ -158,8 +158,8 @@ async function receiveOtlp(
     const body = await readBody({ raw, memory }, limits.remoteWriteCompressedBytesMax)
     if (body === null) return refused(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
     bytes = encoding === '' ? body.bytes : await decompress(encoding, body.bytes, limits.remoteWriteDecompressedBytesMax, memory)
-    if (contentType === otlpTypes.json) memory.reserveParsed(bytes, parsingCosts.json)
-    else memory.reserve(bytes.length * memoryPerByte)
+    if (contentType === otlpTypes.json) await memory.acquireParsed(bytes, parsingCosts.otlpJson)
+    else await memory.acquire(bytes.length * memoryPerByte)
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError) || thrown.code === 'QUERY_CANCELED') throw thrown
     if (thrown.code === 'UNAVAILABLE') return { ...refused(503, thrown.message), retryAfterSeconds: 1 }

@@ -1,0 +1,97 @@
+// Parses a large JSON text piece by piece while it is read. All its objects together would take ten times the memory of the text, whereas
+// those of one piece die young.
+import { PromhiveError } from '../../src/base/errors.ts'
+
+const pieceBytes = 32 << 10
+/** Each level scans its text again. The attributes of a data point are at level 10. */
+const levelsMax = 20
+const [quote, comma, colon, backslash] = [0x22, 0x2c, 0x3a, 0x5c]
+const [openBracket, closeBracket, openBrace, closeBrace] = [0x5b, 0x5d, 0x7b, 0x7d]
+const utf8 = new TextDecoder('utf-8')
+
+const invalid = (why: string): PromhiveError => new PromhiveError('DECODE', `cannot read the request as JSON: ${why}`)
+/** Includes the bytes of a byte order mark. */
+const isSpace = (byte: number): boolean => byte <= 0x20 || byte === 0xef || byte === 0xbb || byte === 0xbf
+
+function parse(text: string): unknown {
+  try {
+    // Times in nanoseconds have more digits than JavaScript's numbers can hold. Quoting them keeps all digits.
+    return JSON.parse(text.replace(/(?<!\\)"\s*:\s*(-?\d{16,})(?=\s*[,}\]])/g, '":"$1"'))
+  } catch (thrown) {
+    throw invalid((thrown as Error).message)
+  }
+}
+
+/** Read objects and arrays of the result with `membersOf` and `itemsOf`. All three throw DECODE. */
+export function parseInPieces(bytes: Uint8Array, level = 0): unknown {
+  const text = bytes.subarray(bytes.findIndex((byte) => !isSpace(byte)), bytes.findLastIndex((byte) => !isSpace(byte)) + 1) // prettier-ignore
+  if (text.length <= pieceBytes || (text[0] !== openBrace && text[0] !== openBracket)) return parse(utf8.decode(text))
+  if (level > levelsMax) throw invalid(`a value of ${text.length} bytes is nested more than ${levelsMax} levels deep`)
+  return new Unparsed(text, level)
+}
+
+/** Null unless the value is an object. */
+export function membersOf(value: unknown): Iterable<[string, unknown]> | null {
+  if (value instanceof Unparsed) return value.isArray ? null : value.pieces().flatMap((piece) => Object.entries(piece))
+  return typeof value !== 'object' || value === null || Array.isArray(value) ? null : Object.entries(value)
+}
+
+/** Null unless the value is an array. */
+export function itemsOf(value: unknown): Iterable<unknown> | null {
+  if (value instanceof Unparsed) return value.isArray ? value.pieces().flatMap((piece) => piece as unknown[]) : null
+  return Array.isArray(value) ? value : null
+}
+
+/** A large object or array. */
+class Unparsed {
+  readonly isArray: boolean
+  readonly #content: Uint8Array
+  readonly #level: number
+
+  constructor(text: Uint8Array, level: number) {
+    this.isArray = text[0] === openBracket
+    this.#content = text.subarray(1, -1)
+    this.#level = level
+    if (text.at(-1) !== (this.isArray ? closeBracket : closeBrace)) throw invalid('unexpected end of an object or array')
+  }
+
+  /** Objects or arrays that have its members in order: many small ones, or one large one. */
+  *pieces(): Generator<object, undefined> {
+    const content = this.#content
+    let pieceStart = 0
+    for (let start = 0, end; start <= content.length; start = end + 1) {
+      end = nextSeparator(content, start, comma)
+      if (end - start > pieceBytes) {
+        yield this.#parsed(content.subarray(pieceStart, Math.max(0, start - 1)))
+        yield this.#withLarge(content.subarray(start, end))
+      } else if (end - pieceStart > pieceBytes || end === content.length) yield this.#parsed(content.subarray(pieceStart, end))
+      else continue
+      pieceStart = end + 1
+    }
+  }
+
+  #parsed(members: Uint8Array): object {
+    return parse(this.isArray ? `[${utf8.decode(members)}]` : `{${utf8.decode(members)}}`) as object
+  }
+
+  #withLarge(member: Uint8Array): object {
+    if (this.isArray) return [parseInPieces(member, this.#level + 1)]
+    const at = nextSeparator(member, 0, colon)
+    const [name] = Object.keys(parse(`{${utf8.decode(member.subarray(0, at))}:0}`) as object)
+    return { [name!]: parseInPieces(member.subarray(at + 1), this.#level + 1) }
+  }
+}
+
+/** The offset of the next separator outside of strings, objects and arrays; the length if there is none. */
+function nextSeparator(text: Uint8Array, start: number, separator: number): number {
+  let depth = 0
+  for (let i = start; i < text.length; i++) {
+    const byte = text[i]
+    if (byte === quote) for (i++; i < text.length && text[i] !== quote;) i += text[i] === backslash ? 2 : 1
+    else if (byte === openBrace || byte === openBracket) depth++
+    else if (byte === closeBrace || byte === closeBracket) depth--
+    else if (byte === separator && depth === 0) return i
+  }
+  if (depth !== 0) throw invalid('unexpected end of an object or array')
+  return text.length
+}
