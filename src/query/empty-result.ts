@@ -6,7 +6,7 @@ import type { Binary, Expr, VectorSelector } from '../promql/ast.ts'
 import { valueType } from '../promql/check.ts'
 import { printExpr, printOperator } from '../promql/print.ts'
 import { childrenOf } from '../promql/walk.ts'
-import { msOf } from '../rules/inputs.ts'
+import { msOf } from '../rules/selectors/needs.ts'
 import { diagnose, selectorText } from '../rules/selectors/diagnosis.ts'
 import type { Selector, StoredSeries } from '../rules/selectors/stored-series.ts'
 

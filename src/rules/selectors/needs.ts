@@ -6,7 +6,7 @@ import { childrenOf } from '../../promql/walk.ts'
 import type { RuleOptions } from '../options.ts'
 
 /** Calculated durations are rare, and count as none. */
-const msOf = (duration: DurationExpr | null): number => (duration?.kind === 'constant' ? duration.ms : 0)
+export const msOf = (duration: DurationExpr | null): number => (duration?.kind === 'constant' ? duration.ms : 0)
 
 /** `reachMs`: how far its offsets and ranges reach into the past. */
 export type SelectorNeed = Readonly<{ kind: 'selector'; matchers: readonly Matcher[]; reachMs: number }>
