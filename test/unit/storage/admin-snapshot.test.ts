@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { orderOthers } from '../../../src/replication/peers/admin-orders.ts'
 import { stateFolders } from '../../../protocols/http/backup-responses.ts'
 import { distinctBlocks } from '../../../src/cli/tool/backup.ts'
@@ -9,6 +9,7 @@ import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { KnownLosses } from '../../../src/storage/main/known-losses.ts'
+import { afterPowerCut } from '../../support/storage/disk-checks.ts'
 
 function adminOf(disk, workers, clock = simulatedClock(), more = {}) {
   const appender = { drain: () => Promise.resolve() }
@@ -113,4 +114,35 @@ it('backs up without a node that fails, unless no other has its shards', async (
   await expect(run(fails, fails)).rejects.toThrow('complete snapshot: disk full')
   await expect(run(fails, works, 'snapshot')).rejects.toThrow('disk full')
   await expect(adminOf(simulatedDisk(seededRng(1)), { snapshotTo: fails }).startBackup()).rejects.toThrow('disk full')
+})
+
+it.each([true, false])('a snapshot is durable, and has the samples that were being appended (skipHead: %s)', async (skipHead) => {
+  const disk = simulatedDisk(seededRng(1))
+  const steps = []
+  const appender = { drain: () => new Promise(setImmediate).then(() => steps.push('drained')) }
+  const workers = { snapshotTo: async (_, skips) => steps.push(skips) }
+  const { name, warnings } = await adminOf(disk, workers, simulatedClock(), { appender }).snapshot(skipHead)
+  expect([steps, warnings, afterPowerCut(disk).list('data/snapshots')]).toEqual([['drained', skipHead], [], [name]])
+})
+
+it.each([
+  [false, [], ['appended', 'freed', 'published']],
+  [false, ['block'], ['appended', 'freed', 'announced', 'published']],
+  [true, [], ['appended', 'freed', 'published', 'applied', 'freed']],
+])('a deletion returns after all its steps (pending: %s, imports: %j)', async (pending, imports, expected) => {
+  const steps = []
+  const step = (name, result = {}) => vi.fn(() => new Promise(setImmediate).then(() => (steps.push(name), result)))
+  const appender = { appendDeletion: step('appended', { pending }), barrier: step('applied') }
+  const admin = adminOf(simulatedDisk(seededRng(1)), { requestAll: step('cleaned') }, simulatedClock(1_000), {
+    appender,
+    onDeleted: () => steps.push('freed'),
+    repair: { imports: { presentBlocks: async () => ({ imports }), announce: step('announced') } },
+    history: { deleting: { scope: () => ({ newestMs: 2_000 }), publish: step('published') } },
+  })
+  await admin.deleteSeries([[]], 5, Infinity)
+  expect(steps).toEqual(expected)
+  // In the bucket, a deletion must not apply to samples that are written later
+  expect(appender.appendDeletion.mock.calls).toMatchObject([[{ request: { startMs: 5, endMs: 2_000, ofAllServers: false } }]])
+  await admin.cleanTombstones()
+  expect(steps.at(-1)).toBe('cleaned')
 })

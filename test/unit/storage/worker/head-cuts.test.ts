@@ -1,0 +1,137 @@
+// When the jobs that write a head to blocks run, wait and are repeated.
+import { expect, it, vi } from 'vitest'
+import { silentLogger } from '../../../../src/base/logger.ts'
+import { staleNaN } from '../../../../src/model/staleness.ts'
+import { BlockMetrics } from '../../../../src/storage/worker/block-metrics.ts'
+import { awaitsCut, HeadCuts } from '../../../../src/storage/worker/head-cuts.ts'
+import { WorkerJobs } from '../../../../src/storage/worker/jobs.ts'
+import { blockNames } from '../../../../src/tsdb/block/directory.ts'
+import { readMeta } from '../../../../src/tsdb/block/meta.ts'
+import { afterPowerCut } from '../../../support/storage/disk-checks.ts'
+import { applyNext, startParts, timesOf, windowMs } from '../../../support/storage/worker-parts.ts'
+import { VirtualClock } from '../../../support/virtual-clock.ts'
+
+/** A shard whose series `a` has a sample at the start of each of these windows. */
+function start(...windows: number[]) {
+  const { disk, shard } = startParts()
+  applyNext(shard, { names: ['a'], samples: windows.map((window) => [0, window * windowMs]) })
+  const [clock, metrics, onCut] = [new VirtualClock(), new BlockMetrics(), vi.fn()]
+  const written = []
+  const blocks = {
+    isPresent: (ulid) => written.includes(ulid),
+    addWritten: (ulid) => written.push(ulid),
+    inOrder: () => written.map((ulid) => ({ meta: { ulid }, path: `/data/${ulid}`, isDamaged: false })),
+  }
+  const deletions = { retry: () => true, areAhead: () => false, wasCut: () => {}, hintsFor: () => [] }
+  const setup = { dataDirectory: '/data', chunkRangeMs: windowMs, blockSegmentBytesMax: 1 << 20, blocks: {} }
+  const cuts = new HeadCuts({ disk, clock, jobs: new WorkerJobs(clock, 10), setup, log: silentLogger, metrics, blocks, deletions, onCut })
+  const runJobs = async () => {
+    for (let i = 0; i < 50; i++) await clock.advance(1).then(() => new Promise(setImmediate))
+  }
+  /** The number of samples in each block that survives a power cut. */
+  const durable = (directory = '/data', crashed = afterPowerCut(disk)) =>
+    blockNames(crashed, directory).map((name) => readMeta(crashed, `${directory}/${name}`).stats.numSamples)
+  return { disk, shard, clock, metrics, onCut, deletions, cuts, runJobs, durable }
+}
+
+it('cuts passed windows in the background', async () => {
+  const { shard, cuts, runJobs, durable, metrics, onCut } = start(0, 2)
+  const done = vi.fn()
+  cuts.startCut(shard, done)
+  expect([cuts.isCutting(0), awaitsCut(shard, windowMs - 1), awaitsCut(shard, windowMs)]).toEqual([true, false, true])
+  await runJobs()
+  expect([durable(), timesOf(shard), cuts.isCutting(0), awaitsCut(shard, Infinity)]).toEqual([[1], { a: [2 * windowMs] }, false, false])
+  expect([done.mock.calls.length, onCut.mock.calls.length, metrics.compactionsTriggered]).toEqual([1, 1, 1])
+})
+
+it.each([
+  [4, []],
+  [5, [1]],
+])('cuts at once only if the head spans more than four windows: %i', (last, expected) => {
+  const { shard, cuts, durable } = start(0, last)
+  cuts.startCut(shard, () => {})
+  expect(durable()).toEqual(expected)
+})
+
+it('keeps the samples after a failure, and tries again after a minute', async () => {
+  const { disk, shard, cuts, clock, metrics, durable } = start(0, 2)
+  disk.failing = () => 'broken'
+  cuts.finish(shard)
+  expect([timesOf(shard).a.length, metrics.compactionFailures, metrics.truncationFailures]).toEqual([2, 1, 1])
+  disk.failing = null
+  await clock.advance(59_999)
+  expect(cuts.canCut(shard)).toBe(false)
+  await clock.advance(1)
+  cuts.finish(shard)
+  expect(durable()).toEqual([1])
+})
+
+it.each([
+  ['abandon', []],
+  ['finish', [1]],
+])('can %s a running cut', (method, expected) => {
+  const { shard, cuts, durable } = start(0, 2)
+  cuts.startCut(shard, () => {})
+  cuts[method](method === 'abandon' ? shard.id : shard)
+  expect([cuts.isCutting(0), durable()]).toEqual([false, expected])
+})
+
+function withEndedSeries() {
+  const parts = start(0)
+  applyNext(parts.shard, { names: ['ended'], samples: [[0, 1], Float64Array.of(0, 2, staleNaN)] }, 2)
+  applyNext(parts.shard, { released: [0] }, 2)
+  return parts
+}
+
+it.each([false, true])('moves stale series to a block, at once in a replay: %s', async (isReplay) => {
+  const { shard, cuts, runJobs, durable } = withEndedSeries()
+  cuts.startStaleCut(shard, 2, isReplay)
+  expect(awaitsCut(shard, 0)).toBe(!isReplay)
+  await runJobs()
+  cuts.startStaleCut(shard, 3, false)
+  expect([durable(), timesOf(shard), cuts.isCutting(0)]).toEqual([[2], { a: [0] }, false])
+})
+
+it('keeps stale series in the head if their block cannot be written', () => {
+  const { disk, shard, cuts, metrics } = withEndedSeries()
+  disk.failing = () => 'broken'
+  cuts.startStaleCut(shard, 2, true)
+  cuts.removeUnused(shard, false, [shard])
+  expect([timesOf(shard).ended, metrics.staleFailures, shard.retiring, cuts.isCutting(0)]).toEqual([[1, 2], 1, null, false])
+})
+
+it.each([
+  [1, true, []],
+  [0.6, true, [2]],
+  [0.4, true, [3]],
+  [0.4, false, [2]],
+])('shrinks a head to %f of its size, and takes live series only on a lone node (%s)', (share, isAlone, expected) => {
+  const { shard, cuts, durable } = withEndedSeries()
+  const { series } = cuts.shrink(shard, share * cuts.shrink(shard, Infinity, isAlone).bytes, isAlone)
+  expect([durable(), series + shard.head.live, shard.retiring]).toEqual([expected, 2, null])
+})
+
+it.each([
+  ['a quarter', 4, false, [], []],
+  ['half', 2, false, [], [1]],
+  ['all', 1, false, [1], [1]],
+  ['all, while a deletion is ahead,', 1, true, [], []],
+])('late samples that take %s of their memory', async (_, factor, isAhead, atOnce, later) => {
+  const { shard, cuts, deletions, runJobs, durable, onCut } = start(1)
+  applyNext(shard, { samples: [[0, windowMs - 1]], lateMs: 1e8 })
+  Object.defineProperty(shard.limiter, 'lateBytesMax', { value: factor * shard.head.outOfOrder.bytesOf(0) })
+  deletions.areAhead = () => isAhead
+  cuts.limitLateSamples(shard)
+  expect(durable()).toEqual(atOnce)
+  await runJobs()
+  expect([durable(), onCut.mock.calls.length]).toEqual([later, later.length])
+})
+
+it('writes heads alone, or with all blocks as a snapshot', async () => {
+  const { shard, cuts, runJobs, durable } = start(0, 2)
+  cuts.finish(shard)
+  const [names] = await Promise.all([cuts.writeHeads('/copy', [shard, start().shard]), runJobs()])
+  expect([names.length, durable('/copy')]).toEqual([1, [1]])
+  await Promise.all([cuts.snapshotTo('/copy', [shard]), runJobs()])
+  expect(durable('/copy')).toEqual([1, 1])
+})
