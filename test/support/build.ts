@@ -1,4 +1,4 @@
-// Brings dist/ up to date. `npm test` runs this file first, because the tests start hundreds of servers, and a built
+// Brings dist/ up to date. Each tier runs this file first, because the tests start hundreds of servers, and a built
 // server starts in a fraction of the time.
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
