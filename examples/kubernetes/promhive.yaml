@@ -3305,6 +3305,18 @@ data:
         for: 3h
         labels:
           severity: critical
+      - alert: PromhiveBucketTaskFailing
+        annotations:
+          description: The log of {{ $labels.namespace }}/{{ $labels.pod }} says why the
+            {{ $labels.task }} fails.
+          summary: The bucket responds, but a task keeps failing. The credentials may
+            lack a right.
+        expr: |
+          max_over_time(promhive_history_task_failing{job="promhive", task!="claim"}[15m]) == 1
+          unless ignoring (task) max_over_time(promhive_history_bucket_up{job="promhive"}[15m]) == 0
+        for: 90m
+        labels:
+          severity: warning
       - alert: PromhiveBucketDamaged
         annotations:
           description: The page History of {{ $labels.namespace }}/{{ $labels.pod }} names

@@ -2,7 +2,7 @@
 import type { StorageOrigin } from '../../protocols/bus/peer-message.ts'
 import { silentLogger, type Logger } from '../base/logger.ts'
 import type { Clock } from '../ports/clock.ts'
-import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
+import { makeDurableDirectory, replaceFile, type Disk } from '../ports/disk.ts'
 import type { LogAppender } from '../storage/main/appender.ts'
 import { readLedgers, recordOnly, requestsOf } from '../storage/shared/ledger.ts'
 import type { SeriesHolders } from '../storage/shared/operations.ts'
@@ -14,6 +14,7 @@ import {
   writeIdentityFile,
   type StoredIdentity,
 } from '../history/identity/identity-file.ts'
+import type { UnknownOrigin } from '../history/service/deleting.ts'
 import { messageOf } from '../base/errors.ts'
 
 type Files = Readonly<{ disk: Disk; dataDirectory: string }>
@@ -51,6 +52,27 @@ export function noteStart({ disk, dataDirectory }: Files, nowMs: number, logger:
   } catch (thrown) {
     logger.debug({ err: messageOf(thrown) }, 'Cannot record the start for the bucket: the next start tries again')
   }
+}
+
+/**
+ * To be called before the first claim, which gives the storage the id of the server that it replaces. An empty file remembers that its
+ * samples are not that server's. Null if their origin is known.
+ */
+export function unknownOriginOf(
+  files: Files,
+  { hasSamples, isInHive }: Readonly<Record<'hasSamples' | 'isInHive', boolean>>,
+): UnknownOrigin | null {
+  const { disk } = files
+  const directory = historyDirectory(files.dataDirectory)
+  const path = `${directory}/unknown-origin`
+  const { labels, renewedMs } = identityOf(files)
+  // An empty node cannot tell where the samples of its hive come from
+  if (labels.length === 0 && renewedMs === 0 && (hasSamples || !isInHive) && !disk.exists(path)) replaceFile(disk, path, new Uint8Array(0))
+  const settle = (): void => {
+    disk.remove(path)
+    disk.syncDirectory(directory)
+  }
+  return disk.exists(path) ? { hasSamples, settle } : null
 }
 
 /** Gives an id to a storage that runs without a bucket. It is then no empty disk, which might replace any server in a bucket. */

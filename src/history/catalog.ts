@@ -8,7 +8,7 @@ import type { Clock } from '../ports/clock.ts'
 import { isUlid } from '../tsdb/block/ulid.ts'
 import { readDescription, type DamagedBlock, type HistoryBlock } from './blocks/description.ts'
 import { marks } from './blocks/marks.ts'
-import type { Bucket } from './buckets/bucket.ts'
+import { isRefusal, type Bucket } from './buckets/bucket.ts'
 import type { KnownBlock } from './catalog-file.ts'
 import { claimsPrefix, decodeClaim, type Claim } from './identity/claims.ts'
 import { withoutDuplicates } from './duplicates.ts'
@@ -81,6 +81,7 @@ export function withRecords(catalog: Catalog, { deletions = [], renames = [], cl
 
 export class CatalogReader {
   readonly #bucket: Bucket
+  readonly #claims: Bucket
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #readAfterMarkMs: number
   #known = new Map<string, KnownBlock>()
@@ -91,7 +92,9 @@ export class CatalogReader {
   /** By key. */
   #records = new Map<string, BucketRecord>()
 
-  constructor(bucket: Bucket, clock: Pick<Clock, 'nowMs'>, deleteDelayMs = Infinity) {
+  /** @param claims the same bucket, for the reads whose refusal does not make it unusable. */
+  constructor(bucket: Bucket, clock: Pick<Clock, 'nowMs'>, deleteDelayMs = Infinity, claims = bucket) {
+    this.#claims = claims
     this.#readAfterMarkMs = Math.min(readAfterMarkMsMax, deleteDelayMs / 2)
     this.#bucket = bucket
     this.#clock = clock
@@ -177,11 +180,14 @@ export class CatalogReader {
     const problems: string[] = []
     const found = new Map<string, BucketRecord>()
     await inParallel(keys, descriptionsAtOnce, async (key) => {
+      const [isClaim, known] = [key.startsWith(claimsPrefix), this.#records.get(key)]
+      if (known !== undefined && !isClaim) return void found.set(key, known)
       try {
-        const known = key.startsWith(claimsPrefix) ? undefined : this.#records.get(key)
-        found.set(key, known ?? decoderOf(key)!(await this.#bucket.get(key, undefined, signal), `${this.#bucket.name}/${key}`))
+        const bytes = await (isClaim ? this.#claims : this.#bucket).get(key, undefined, signal)
+        found.set(key, decoderOf(key)!(bytes, `${this.#bucket.name}/${key}`))
       } catch (thrown) {
-        if (!isCode(thrown, 'STORAGE_CORRUPT')) throw thrown
+        if (!isCode(thrown, 'STORAGE_CORRUPT') && !(isClaim && isRefusal(thrown))) throw thrown
+        if (known !== undefined && isRefusal(thrown)) found.set(key, known)
         problems.push(messageOf(thrown))
       }
     })

@@ -4,15 +4,14 @@
 //
 // People delete wrong samples in order to write correct ones. A block with samples that were written after a deletion is exempt from it.
 // It says so in a hint of its meta.json, with a time range, so that the hint stays true when the block is merged with its neighbours.
-import { utf8Bytes, utf8Text } from '../base/bytes.ts'
-import { messageOf, PromhiveError } from '../base/errors.ts'
 import { flag, integer, list, object, text, textOf, type Shape } from '../base/shape.ts'
 import { labelsEqual, labelValue, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import type { HistoryBlock } from './blocks/description.ts'
-import { uploadOf, type Bucket } from './buckets/bucket.ts'
+import type { Bucket } from './buckets/bucket.ts'
+import { putRecord, recordDecoder } from './buckets/records.ts'
 import { overlap, type TimeRange } from './cover.ts'
 import { beforeWindow } from './points.ts'
 import { difference, rangeOf } from './ranges.ts'
@@ -36,19 +35,14 @@ export const deletionShape: Shape<Deletion> = object({
 })
 
 export function putDeletion(bucket: Bucket, deletion: Deletion): Promise<void> {
-  return bucket.put(`${deletionsPrefix}${deletion.id}.json`, uploadOf(utf8Bytes(JSON.stringify(deletionShape(deletion, '')) + '\n')))
+  return putRecord(bucket, `${deletionsPrefix}${deletion.id}.json`, deletionShape(deletion, ''))
 }
 
-/** @throws PromhiveError STORAGE_CORRUPT that names the file. */
-export function decodeDeletion(bytes: Uint8Array, path: string): Deletion {
-  try {
-    const deletion = deletionShape(JSON.parse(utf8Text(bytes)), '')
-    if (compileMatchers(deletion.matchers).length === 0) throw new Error('it has no matchers')
-    return deletion
-  } catch (thrown) {
-    throw new PromhiveError('STORAGE_CORRUPT', `${path} is damaged: ${messageOf(thrown)}`, { path }, thrown)
-  }
-}
+export const decodeDeletion = recordDecoder((value, path) => {
+  const deletion = deletionShape(value, path)
+  if (compileMatchers(deletion.matchers).length === 0) throw new Error('it has no matchers')
+  return deletion
+})
 
 /** Each query tests each block against all deletions. */
 const compiledMatchers = new WeakMap<readonly Matcher[], readonly CompiledMatcher[]>()
@@ -62,9 +56,9 @@ export function seriesTest({ matchers }: Pick<Deletion, 'matchers'>, external: L
 
 /**
  * What is deleted in a block; null if nothing can be. A downsampled point is deleted if any time of its window is.
- * @param shownAs the labels of the server as whose own the block's series are shown.
+ * @param shownAs the labels of other servers that show the block's series as their own.
  */
-export function deletedIn(block: HistoryBlock, deletions: readonly Deletion[], shownAs = block.labels): DeletedTimes | null {
+export function deletedIn(block: HistoryBlock, deletions: readonly Deletion[], shownAs: readonly Labels[] = []): DeletedTimes | null {
   const { resolutionMs } = block
   const widened = ({ startMs, endMs }: TimeRange): TimeRange => ({
     startMs: beforeWindow(startMs, resolutionMs) + 1,
@@ -81,10 +75,10 @@ export function deletedIn(block: HistoryBlock, deletions: readonly Deletion[], s
   return applying.length === 0 ? null : (labels) => applying.flatMap(({ matches, ranges }) => (matches(labels) ? ranges : []))
 }
 
-function isOwnerOf({ labels, sharedBy }: HistoryBlock, { id, owner, isInherited }: Deletion, shownAs: Labels): boolean {
+function isOwnerOf({ labels, sharedBy }: HistoryBlock, { id, owner, isInherited }: Deletion, shownAs: readonly Labels[]): boolean {
   const original = sharedBy?.find((one) => labelsEqual(owner, one.labels))
   if (original !== undefined) return isInherited === true || ulidTimeMs(id) <= original.untilMs
-  return isInherited !== true && (labelsEqual(owner, labels) || labelsEqual(owner, shownAs))
+  return isInherited !== true && (labelsEqual(owner, labels) || shownAs.some((other) => labelsEqual(owner, other)))
 }
 
 /** Whether blocks may be merged. Where only one of them is exempt from a deletion, their samples could no longer be told apart. */

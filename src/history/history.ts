@@ -22,7 +22,7 @@ import { Uploader } from './uploader.ts'
 import { prepareUpload, type CollectedWindow } from './window.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
-import { type HistoryIdentity, type SourceExtent } from './sources.ts'
+import { kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
 import { deletionsBefore, withPresentOwner } from './identity/own-deletions.ts'
 import { openQuestions, possibleDuplicates, type Duplicate } from './identity/questions.ts'
 import { lineageOf, type Lineage, type SharedPast } from './identity/lineage.ts'
@@ -58,6 +58,8 @@ export type HistoryDependencies = Readonly<{
   disk: Disk
   clock: Clock
   logger: Logger
+  /** Called before blocks are marked or removed. Throws if this server may not do that now. */
+  requireClaim?: () => Promise<void>
   /** Called each time after the bucket was listed, or could not be listed. */
   listed?: (status: HistoryStatus) => void
 }>
@@ -83,6 +85,8 @@ export type HistoryStatus = Readonly<{
   /** The bucket's deletions that are meant for the storage's samples, and those for which that is not proven yet. */
   deletions: readonly Deletion[]
   unprovenDeletions: readonly Deletion[]
+  /** Those of its replicas. */
+  partnerDeletions: readonly Deletion[]
   unlisted: readonly Unlisted[]
   /** The servers of the last list, which may be that of an earlier run; null if there is none. */
   lastSources: readonly SourceExtent[] | null
@@ -92,6 +96,8 @@ export type HistoryStatus = Readonly<{
   cachedBytes: number
   uploads: Readonly<{ done: number; failed: number }>
   compactions: Readonly<{ done: number; failed: number; halted: HaltedBlocks }>
+  /** Whether the last attempt at each task has failed. */
+  failing: Readonly<Record<'claim' | 'compaction' | 'cleanup', boolean>>
   removals: Readonly<RemovalCounts>
   traffic: Traffic
 }>
@@ -157,7 +163,7 @@ export class History {
     this.#deps = deps
     const hadBlocks = (): boolean => this.#servers?.bucket === deps.bucket.name
     this.#bucket = new GuardedBucket(withMountCheck(withPatches(deps.bucket), hadBlocks), clock)
-    this.#catalogs = new CatalogReader(this.#bucket, clock, options.maintenance?.deleteDelayMs)
+    this.#catalogs = new CatalogReader(this.#bucket, clock, options.maintenance?.deleteDelayMs, deps.bucket)
     this.#catalogs.remember(readCatalog(disk, this.#catalogFile))
     this.#servers = readServers(disk, this.#serversFile)
     this.#files = new FetchedFiles(disk, `${options.directory}/fetched`, options.cacheBytes)
@@ -172,7 +178,9 @@ export class History {
     })
     this.#reader = new HistoryReader(new Fetcher(this.#bucket, this.#files), options.identity, options.pageCacheBytes)
     this.#uploader = new Uploader({
-      ...deps,
+      disk,
+      clock,
+      logger: deps.logger,
       bucket: this.#bucket,
       removals: this.#removals,
       directory: waitingDirectory(options.directory),
@@ -418,6 +426,8 @@ export class History {
    * @returns whether there may be more to do at once.
    */
   async compact(): Promise<boolean> {
+    // Uploads report why the claim is not held
+    if (['unchecked', 'waiting', 'refused'].includes(this.#standing.state)) return false
     if (this.#listedMs === null || !(await this.#maintenance.run(this.#confirmed, this.#identity.externalLabels))) return false
     await this.listAgain()
     return true
@@ -439,6 +449,7 @@ export class History {
       uploadedUntilMs: this.#uploadedUntilMs(),
       ownBlocks: this.#ownBlocks(),
       ...this.#deletionsForStorage(),
+      partnerDeletions: this.#catalog.deletions.filter(({ owner }) => kindOf(owner, this.#identity) === 'partner'),
       unlisted: this.#unlisted(),
       lastSources: this.#servers?.extents ?? null,
       sources: this.#reader.extents(),
@@ -449,6 +460,11 @@ export class History {
         done: this.#maintenance.done,
         failed: this.#maintenance.failed,
         halted: this.#maintenance.halted(this.#confirmed, this.#identity.externalLabels),
+      },
+      failing: {
+        claim: this.#standing.state === 'unclaimed',
+        compaction: this.#maintenance.trouble !== '',
+        cleanup: this.#maintenance.cleanupFailure !== null,
       },
       removals: this.#removals,
       traffic: this.#bucket.traffic,

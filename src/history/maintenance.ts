@@ -2,8 +2,9 @@
 // covered or too old. Samples of other servers are deleted only with a setting of its own.
 //
 // A job that fails because of its blocks is tried three times, an hour apart, while other jobs continue. Then the responsible blocks are
-// marked, so that neither this compactor nor that of Thanos tries them again. A failure of the bucket or of the disk pauses everything.
-import { messageOf } from '../base/errors.ts'
+// marked, so that neither this compactor nor that of Thanos tries them again. A failure of the bucket or of the disk pauses all jobs.
+// Removals need more rights than the rest, so they pause separately.
+import { messageOf, PromhiveError } from '../base/errors.ts'
 import { labelsEqual, labelsKey, printLabels, type Labels } from '../model/labels.ts'
 import { readDeletionMark, stayingBlocks, type Catalog, type CatalogEntry } from './catalog.ts'
 import { abandonedAfterMs, defaultDeleteDelayMs, markForNoCompaction, markForNoDownsampling, marks, removeMark } from './blocks/marks.ts'
@@ -54,6 +55,8 @@ export class Maintenance {
   #reported: ReadonlySet<string> = new Set()
   /** Why the last piece of work failed; '': it did not. */
   trouble = ''
+  /** Why blocks could not be marked or removed, and when that is tried again; null if they could. */
+  cleanupFailure: Readonly<{ why: string; untilMs: number }> | null = null
   done = 0
   failed = 0
 
@@ -69,9 +72,11 @@ export class Maintenance {
     const problems = [...this.problems(catalog, labels), ...overlaps(this.#readEntries(catalog, labels).map(({ block }) => block))]
     for (const problem of problems) if (!this.#reported.has(problem)) logger.warn({ problem }, 'blocks in the bucket are not compacted')
     this.#reported = new Set(problems)
-    if (clock.monotonicMs() < this.#restsUntilMs || this.#otherCompactor(catalog, labels) !== null) return false
+    if (clock.monotonicMs() < this.#restsUntilMs) return false
+    this.trouble = ''
+    if (clock.monotonicMs() >= (this.cleanupFailure?.untilMs ?? Infinity)) this.cleanupFailure = null
+    if (this.#otherCompactor(catalog, labels) !== null) return false
     try {
-      this.trouble = ''
       return await this.#run(catalog, labels)
     } catch (thrown) {
       this.#restsUntilMs = clock.monotonicMs() + restMs
@@ -84,12 +89,14 @@ export class Maintenance {
   async #run(catalog: Catalog, labels: Labels): Promise<boolean> {
     const { clock } = this.#deps
     const { retention = keepAll, deleteDelayMs = defaultDeleteDelayMs, mergesOverlapping = false, deletesOthers = false } = this.#options
-    for (const ulid of catalog.halfRemoved) await removePartialBlock(this.#deps, ulid, 'half removed')
-    await this.#removeAbandoned(catalog)
+    const cleanUp =
+      this.cleanupFailure === null ? (step: () => Promise<void>) => step().catch((thrown) => this.#pauseCleanup(thrown)) : null
+    await cleanUp?.(() => this.#removePartial(catalog))
     const [nowMs, before] = [clock.nowMs(), JSON.stringify(this.#deps.removals)]
     const planned: [BlockGroup, Iterable<CompactionJob>][] = []
     for (const group of this.#groups(catalog, labels)) {
-      await this.#cleanUp(group.all, deleteDelayMs, catalog)
+      await cleanUp?.(() => this.#markSuperseded(group.all))
+      await cleanUp?.(() => this.#removeMarked(group.all, deleteDelayMs, catalog))
       const mayDelete = group.isOwn || deletesOthers
       const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
       const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
@@ -97,7 +104,7 @@ export class Maintenance {
       const expired = resolutions
         .expired()
         .map(({ block: { ulid, resolutionMs, maxTime } }): BucketRemoval => ({ ulid, reason: 'expired', resolutionMs, maxTime }))
-      await removeBlocks(this.#deps, expired)
+      await cleanUp?.(() => removeBlocks(this.#deps, expired))
       planned.push([group, dueJobs(group.read, resolutions, mergesOverlapping && mayDelete)])
     }
     for (const [group, jobs] of planned)
@@ -120,32 +127,41 @@ export class Maintenance {
     return this.#groups(catalog, labels).flatMap(({ read }) => read)
   }
 
-  /** Marks those of the blocks that larger ones cover, and removes those whose delete delay is over. */
-  async #cleanUp(entries: readonly CatalogEntry[], deleteDelayMs: number, { damaged }: Catalog): Promise<void> {
-    const { bucket, clock } = this.#deps
+  #pauseCleanup(thrown: unknown): void {
+    if (!(thrown instanceof PromhiveError)) throw thrown
+    if (this.cleanupFailure !== null) return
+    this.cleanupFailure = { why: thrown.message, untilMs: this.#deps.clock.monotonicMs() + restMs }
+    this.failed++
+  }
+
+  /** Marks those of the blocks that larger ones cover. */
+  async #markSuperseded(entries: readonly CatalogEntry[]): Promise<void> {
     // a block that is itself marked for deletion cannot replace others
     const needed = new Set(stayingBlocks(entries))
-    const nowMs = clock.nowMs()
-    const isDue = (markedMs: number | null): markedMs is number => markedMs !== null && nowMs - markedMs > deleteDelayMs
     for (const { block, markedForDeletionMs } of entries) {
-      if (needed.has(block)) continue
-      const { ulid, labels, resolutionMs, sources } = block
-      const replaces = (other: HistoryBlock): boolean => other.resolutionMs === resolutionMs && hasAll(other.sources, sources)
-      if (markedForDeletionMs === null) {
-        const larger = [...needed].filter(replaces)
-        await removeBlocks(this.#deps, [{ ulid, reason: 'superseded', by: larger.map((other) => other.ulid) }])
-      } else if (isDue(markedForDeletionMs)) {
-        // it may be the last intact copy of a part of the block into which it was merged
-        if (damaged.some((one) => labelsEqual(one.block.labels, labels) && replaces(one.block))) continue
-        // the mark is read again, because a user may have removed or renewed it since the bucket was listed
-        const markedMs = await readDeletionMark(bucket, ulid)
-        if (isDue(markedMs)) await removeBlocks(this.#deps, [{ ulid, reason: 'marked', markedMs }])
-      }
+      if (needed.has(block) || markedForDeletionMs !== null) continue
+      const larger = [...needed].filter((other) => replaces(other, block))
+      await removeBlocks(this.#deps, [{ ulid: block.ulid, reason: 'superseded', by: larger.map(({ ulid }) => ulid) }])
     }
   }
 
-  /** Removes incomplete uploads of servers that have not continued them. */
-  async #removeAbandoned({ partial }: Catalog): Promise<void> {
+  /** Removes those of the blocks whose delete delay is over. */
+  async #removeMarked(entries: readonly CatalogEntry[], deleteDelayMs: number, { damaged }: Catalog): Promise<void> {
+    const { bucket, clock } = this.#deps
+    const nowMs = clock.nowMs()
+    const isDue = (markedMs: number | null): markedMs is number => markedMs !== null && nowMs - markedMs > deleteDelayMs
+    for (const { block } of entries.filter(({ markedForDeletionMs }) => isDue(markedForDeletionMs))) {
+      // it may be the last intact copy of a part of the block into which it was merged
+      if (damaged.some((one) => labelsEqual(one.block.labels, block.labels) && replaces(one.block, block))) continue
+      // the mark is read again, because a user may have removed or renewed it since the bucket was listed
+      const markedMs = await readDeletionMark(bucket, block.ulid)
+      if (isDue(markedMs)) await removeBlocks(this.#deps, [{ ulid: block.ulid, reason: 'marked', markedMs }])
+    }
+  }
+
+  /** Finishes interrupted removals, and removes incomplete uploads of servers that have not continued them. */
+  async #removePartial({ partial, halfRemoved }: Catalog): Promise<void> {
+    for (const ulid of halfRemoved) await removePartialBlock(this.#deps, ulid, 'half removed')
     const nowMs = this.#deps.clock.monotonicMs()
     this.#partialSinceMs = new Map(partial.map((ulid) => [ulid, this.#partialSinceMs.get(ulid) ?? nowMs]))
     for (const [ulid, sinceMs] of this.#partialSinceMs)
@@ -227,6 +243,7 @@ export class Maintenance {
     })
     return [
       ...waits,
+      ...(this.cleanupFailure === null ? [] : [`old blocks are not removed: ${this.cleanupFailure.why}`]),
       ...new Set(resting),
       ...marked.map(({ block, marks: set }) => `${block.ulid} is left as it is: ${[...set].filter(isHalting).join(' and ')} says why`),
     ]
@@ -235,6 +252,10 @@ export class Maintenance {
   #otherCompactor(catalog: Catalog, labels: Labels): CatalogEntry | null {
     return this.#options.compacts === 'auto' ? blockOfOtherCompactor(catalog, labels, this.#deps.clock.nowMs()) : null
   }
+}
+
+function replaces(larger: HistoryBlock, { resolutionMs, sources }: HistoryBlock): boolean {
+  return larger.resolutionMs === resolutionMs && hasAll(larger.sources, sources)
 }
 
 const isHalting = (mark: string): boolean => mark === marks.noCompaction || mark === marks.noDownsampling

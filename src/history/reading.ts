@@ -2,16 +2,17 @@
 // not be read.
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
-import { labelPairs, labelsEqual, labelValue, withoutLabels } from '../model/labels.ts'
+import { labelPairs, labelsEqual, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
-import type { HistoryBlock } from './blocks/description.ts'
+import { interned, type HistoryBlock } from './blocks/description.ts'
 import type { RemoteBlock } from './blocks/reader.ts'
 import { coverRange, overlap, type TimeRange } from './cover.ts'
 import { inParallel } from '../base/concurrency-limit.ts'
 import { listPart, noteFailure, Selection, type SelectedPart } from './selection.ts'
 import {
   isReadByRule,
+  kindOf,
   matchersFor,
   partsAround,
   sourcesOf,
@@ -228,9 +229,16 @@ export class Reading {
     return kind === 'own' ? timesRead(kind, range, this.scope) : [range]
   }
 
+  /** Where the replica label is the name of a pod, a partner's deletion is that of this server before its last start. */
+  #deletingReplicas(): Labels[] {
+    const { deletions, identity } = this.#view
+    return [...new Set(deletions.map(({ owner }) => interned(owner)))].filter((owner) => kindOf(owner, identity) !== 'other')
+  }
+
   #partsOf(selector: HistorySelector, sources: readonly Source[]): SelectedPart[] {
     const { resolutionMaxMs, resolutionLimitMs, readsAround } = selector
     const compiled = compileMatchers(selector.matchers)
+    let replicas: Labels[] | undefined
     const parts = sources.flatMap((source, rank) => {
       const matchers = this.#matchersFor(source, compiled)
       if (matchers === null || overlap(selector, source) === null) return []
@@ -241,7 +249,7 @@ export class Reading {
         return readsAround ? partsAround(blocks, range, bounds, resolutionMaxMs) : coverRange(blocks, range, resolutionMaxMs)
       })
       const replica = source.kind === 'own' ? 0 : rank + 1
-      const shownAs = source.kind === 'partner' ? this.#view.identity.externalLabels : source.labels
+      const shownAs = source.kind === 'partner' ? (replicas ??= this.#deletingReplicas()) : [source.labels]
       return found.map((part): SelectedPart => {
         const deleted = deletedIn(part.block, this.#view.deletions, shownAs)
         return { ...part, source, replica, matchers, deleted, series: 0, failure: null }

@@ -8,7 +8,7 @@ import type { Disk } from '../ports/disk.ts'
 import { blockNames, deleteBlock } from '../tsdb/block/directory.ts'
 import { readMeta, type BlockMeta } from '../tsdb/block/meta.ts'
 import { sourceNumber } from './blocks/description.ts'
-import type { Bucket } from './buckets/bucket.ts'
+import { isRefusal, type Bucket } from './buckets/bucket.ts'
 import { removePartialBlock, type RemovalCounts } from './blocks/remove.ts'
 import { uploadBlock } from './blocks/upload.ts'
 import { PromhiveError } from '../base/errors.ts'
@@ -60,7 +60,12 @@ export class Uploader {
   /** Removes a block here, and what was uploaded of it unless it is complete. */
   async #forget(ulid: string, there: Uploaded): Promise<void> {
     const { disk, directory } = this.#deps
-    if (!there.names.has(ulid)) await removePartialBlock(this.#deps, ulid, 'not needed')
+    try {
+      if (!there.names.has(ulid)) await removePartialBlock(this.#deps, ulid, 'not needed')
+    } catch (thrown) {
+      // Later blocks must not wait for the right to delete. Any compactor removes abandoned uploads.
+      if (!isRefusal(thrown)) throw thrown
+    }
     deleteBlock(disk, directory, ulid)
   }
 

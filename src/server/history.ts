@@ -39,13 +39,16 @@ import type { Storage } from './storage/storage.ts'
 import { historyMetrics } from '../history/service/metrics.ts'
 import { historyWorker } from './history-worker.ts'
 import { startUploadLoop } from '../history/service/upload-loop.ts'
-import { downtimeOf, newestSampleMs, readScopes } from '../history/service/read-scope.ts'
+import { downtimeOf, hasForeignBlocks, newestSampleMs, readScopes } from '../history/service/read-scope.ts'
 import { awaitDeletions } from '../storage/main/pending-deletions.ts'
 import { connectStorage, type HiveWindows } from './storage/shipped-storage.ts'
 import { BucketRepair } from '../replication/repair/bucket-repair.ts'
 import type { MaintenanceOptions } from '../history/maintenance.ts'
 import { readLedgers, requestsOf } from '../storage/shared/ledger.ts'
 import { readOrigin } from '../storage/shared/origin-file.ts'
+import { unknownOriginOf } from '../data-directory/origin.ts'
+import { hasHead } from '../tsdb/wal-import/import-head.ts'
+import { isRefusal } from '../history/buckets/bucket.ts'
 
 export type HistoryPorts = Readonly<{
   compute: Compute
@@ -84,8 +87,8 @@ export type ServerHistory = Readonly<{
 
 const hourMs = 3_600_000
 const listEveryMsUsual = 5 * 60_000
-/** How long a later start waits for the list of the bucket. */
-const startListMs = 2_000
+/** How long a start waits for the list of the bucket. The first one waits longer, to report a wrong configuration. */
+const startListMs = { first: 10_000, later: 2_000 }
 
 /** Checks the settings without a request to the bucket. @throws PromhiveError CONFIG_INVALID */
 export function checkHistory(settings: Settings, disk: Pick<Disk, 'read'>): void {
@@ -149,7 +152,7 @@ function setupOf(settings: Settings, storage: Storage, options: Omit<HistoryOpti
   }
 }
 
-/** The first start with a bucket fails if the bucket cannot be used. Later starts continue with the files that are on this machine. */
+/** The first start with a bucket fails if it does not exist or refuses the credentials. An outage stops no start. */
 export async function openHistory(
   settings: Settings,
   externalLabels: Labels,
@@ -174,14 +177,16 @@ export async function openHistory(
     ...(membership && { node: String(membership.number) }),
   }
   const writer = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0 }
-  const claim = { ...writer, renewEveryMs, origin, isEmpty: newestMs === -Infinity }
+  const claim = { ...writer, renewEveryMs, origin }
+  const hasSamples = member === null ? newestMs > -Infinity : hasHead(disk, dataDirectory) || (await hasForeignBlocks(storage))
+  const unknownOrigin = unknownOriginOf({ disk, dataDirectory }, { hasSamples, isInHive: member !== null })
   const ledger = await readLedgers(storage.workers)
   // The first check of the claim must know which deletions are the storage's own
   const deletions = requestsOf(ledger).map((one) => ({ ...one, owner: one.owner ?? externalLabels, isInherited: one.isInherited === true }))
   const client = new HistoryClient({ entry: historyWorker, ...ports, setup: { ...setupOf(settings, storage, options), claim, deletions } })
   try {
     await firstList(client, directory, ports)
-    const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin }
+    const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin }
     return await startParts(settings, storage, ports, member, opened)
   } catch (thrown) {
     // This gives up the claim. Otherwise the next start would wait for minutes, to rule out that this server is still running
@@ -198,6 +203,7 @@ type Opened = Readonly<{
   downtime: ReturnType<typeof downtimeOf>
   ledger: Awaited<ReturnType<typeof readLedgers>>
   origin: ReturnType<typeof readOrigin>
+  unknownOrigin: DeletingDependencies['unknownOrigin']
 }>
 
 /** Starts the parts of the main thread that upload, delete, repair and query. */
@@ -206,7 +212,7 @@ async function startParts(
   storage: Storage,
   ports: HistoryPorts,
   member: HistoryOfHive | null,
-  { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin }: Opened,
+  { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin }: Opened,
 ): Promise<ServerHistory> {
   const { disk, clock, logger } = ports
   const membership = member?.hive.membership ?? null
@@ -239,6 +245,7 @@ async function startParts(
     ...shared,
     ...localDeletions(storage, member, clock),
     renewEveryMs,
+    unknownOrigin,
     ofAllServers: flags['history.delete-other-servers'],
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),
@@ -260,9 +267,14 @@ async function startParts(
     directory: `${dataDirectory}/promhive/incoming/bucket`,
   })
   const uploads = startUploadLoop({ ...ports, client, shipping, deleting, repair, hive })
-  const withTrouble = (problems: readonly string[]): string[] => [...new Set([uploads.trouble(), ...problems])].filter((one) => one !== '')
+  const withTrouble = (problems: readonly string[]): string[] =>
+    [...new Set([...Object.values(uploads.troubles), ...problems])].filter((one) => one !== '')
   ports.metrics.collect(async () =>
-    historyMetrics(await client.call('status', null).catch(status), shipping.waiting().length, storage.removals.local),
+    historyMetrics(await client.call('status', null).catch(status), shipping.waiting().length, storage.removals.local, {
+      upload: uploads.troubles.upload !== '',
+      deletion: uploads.troubles.deletion !== '',
+      check: checks.isFailing,
+    }),
   )
   return {
     deleting,
@@ -355,15 +367,19 @@ function withWorks(found: Omit<HistoryOverview, 'waiting'>, works: readonly Hist
   return { ...found, waiting, problems: [...problems, ...found.problems] }
 }
 
-/** Gives the client a status. Throws if the bucket has never been used from this directory, and cannot be listed. */
+/** Gives the client a status. Throws if the bucket has never been used from this directory, and refuses the list. */
 async function firstList(client: HistoryClient, directory: string, { disk, clock, logger }: HistoryPorts): Promise<void> {
   client.status = await client.call('status', null)
   const used = `${directory}/used`
-  const isFirstUse = !disk.exists(used)
-  const listed = client.call('list', null)
-  if (isFirstUse) return listed.then(() => replaceFile(disk, used, new Uint8Array(0)))
-  const ended = listed.catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'The history cannot be read now'))
-  await Promise.race([ended, clock.sleep(startListMs)])
+  const isFirstUse = !disk.exists(used) && !disk.exists(`${directory}/servers.json`)
+  const listed = client.call('list', null).then(
+    () => void (isFirstUse && replaceFile(disk, used, new Uint8Array(0))),
+    (thrown: unknown) => {
+      if (isFirstUse && isRefusal(thrown)) throw thrown
+      logger.warn({ err: messageOf(thrown) }, 'The history cannot be read now')
+    },
+  )
+  await Promise.race([listed, clock.sleep(isFirstUse ? startListMs.first : startListMs.later)])
 }
 
 /** This node's share in the work that one node does for the whole hive. */

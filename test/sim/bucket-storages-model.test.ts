@@ -119,7 +119,8 @@ class Life {
   }
 
   /** Runs a right command once or twice. Before that, a dry run and wrong labels must change nothing. */
-  async command({ bucket, clock }, tool, clusters, more = {}) {
+  async command({ bucket }, tool, clusters, more = {}) {
+    const clock = { nowMs: () => this.nowMs, sleep: this.advance }
     const flags = { ...Object.fromEntries(Object.entries(clusters).map(([name, cluster]) => [name, labelsOf(cluster)])), ...more }
     const name = this.pick(Object.keys(clusters))
     const times = 1 + this.rng.below(2)

@@ -87,6 +87,16 @@ groups:
         annotations:
           summary: Blocks do not reach the bucket, so retention keeps them and the disk fills up.
           description: 'The page History of {{ $labels.namespace }}/{{ $labels.pod }} says why.'
+      - alert: PromhiveBucketTaskFailing
+        # A claim that cannot be renewed matters only when it holds up another task. Compaction and cleanup are retried after an hour.
+        expr: |
+          max_over_time(promhive_history_task_failing{job="promhive", task!="claim"}[15m]) == 1
+          unless ignoring (task) max_over_time(promhive_history_bucket_up{job="promhive"}[15m]) == 0
+        for: 90m
+        labels: { severity: warning }
+        annotations:
+          summary: The bucket responds, but a task keeps failing. The credentials may lack a right.
+          description: 'The log of {{ $labels.namespace }}/{{ $labels.pod }} says why the {{ $labels.task }} fails.'
       - alert: PromhiveBucketDamaged
         expr: promhive_history_blocks_damaged{job="promhive"} > 0
         for: 30m

@@ -56,7 +56,7 @@ export async function purgeBucket(
     print('some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers')
   for (const { kind, from, to } of lineage.shared) {
     const ofNewLabels = catalog.deletions.filter(({ owner }) => owner === to)
-    const isAffected = catalog.blocks.some((block) => block.labels === from && deletedIn(block, ofNewLabels, to) !== null)
+    const isAffected = catalog.blocks.some((block) => block.labels === from && deletedIn(block, ofNewLabels, [to]) !== null)
     if (kind === 'fork' || !isAffected) continue
     const when = `${kind === 'pending' ? 'a day after the change of labels, or ' : ''}after "${renameCommand(from, to)}"`
     print(`some deletions also apply to blocks with the former labels ${printLabels(from)}, which are purged only ${when}`)

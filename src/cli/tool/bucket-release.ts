@@ -1,8 +1,8 @@
 // `bucket release`: lets another server take the external labels of one that is gone (src/history/identity/claimant.ts).
 import { PromhiveError } from '../../base/errors.ts'
-import { holdersOf, putClaim, runningAmong, type Claim } from '../../history/identity/claims.ts'
+import { holdersOf, probe, putClaim, readClaims, renewEveryMsUsual, runningAmong, type Claim } from '../../history/identity/claims.ts'
 import { lineageOf } from '../../history/identity/lineage.ts'
-import { isKnown } from '../../history/identity/rename-check.ts'
+import { isKnown } from './bucket-rename-check.ts'
 import { labelsEqual, printLabels } from '../../model/labels.ts'
 import { externalLabels } from './bucket-upload.ts'
 import type { OpenedBucket } from './bucket.ts'
@@ -10,18 +10,26 @@ import { exitCodes } from './check/io.ts'
 
 export type ReleaseFlags = Readonly<{ label: Readonly<Record<string, string>>; dryRun: boolean; force: boolean }>
 
-export async function releaseLabels(
-  { bucket, catalog, ports }: OpenedBucket,
-  flags: ReleaseFlags,
-  print: (line: string) => void,
-): Promise<number> {
+type CheckFlags = Pick<ReleaseFlags, 'dryRun' | 'force'>
+
+const probeWaitMs = 1.5 * renewEveryMsUsual
+const pollEveryMs = 5_000
+
+export async function releaseLabels(opened: OpenedBucket, flags: ReleaseFlags, print: (line: string) => void): Promise<number> {
+  const { bucket, catalog } = opened
   const labels = externalLabels(flags.label, 'release', 'label')
   const name = printLabels(labels)
   if (!isKnown(labels, catalog)) throw new PromhiveError('NOT_FOUND', `cannot release ${name}: no server has had exactly these labels`)
-  // A server that has changed its labels still holds the old ones
+  const holders = holdersOf(labels, catalog.claims)
+  await refuseIfRunning(`release ${name}`, holders, opened, flags, print)
+  // A server that has changed its labels still holds the old ones. If it is running, it gives up only those.
   const present = lineageOf(catalog, Infinity).presentOf(labels)
-  const claims = [...holdersOf(labels, catalog.claims), ...(labelsEqual(present, labels) ? [] : holdersOf(present, catalog.claims))]
-  if (!flags.force) refuseIfRunning(`release ${name}`, claims, ports.clock.nowMs())
+  const successors = labelsEqual(present, labels) ? [] : holdersOf(present, catalog.claims)
+  const isReuse = (await findRunning(successors, opened, flags, print)) !== undefined
+  if (isReuse)
+    print(`${printLabels(present)} keeps running, and reads its past from the blocks of ${name} until their next owner removes them`)
+  // Without an id, the next server does not become the same storage as the running one
+  const claims = isReuse ? holders.map((claim) => ({ ...claim, id: '' })) : [...holders, ...successors]
   if (flags.dryRun) {
     print(`the next server with the labels ${name} would take their blocks and deletions; nothing is changed`)
     return exitCodes.success
@@ -44,9 +52,36 @@ export async function releaseLabels(
 }
 
 /** @param action for the error message. */
-export function refuseIfRunning(action: string, claims: readonly Claim[], nowMs: number): void {
-  const running = runningAmong(claims, nowMs)
+export async function refuseIfRunning(
+  action: string,
+  claims: readonly Claim[],
+  opened: OpenedBucket,
+  flags: CheckFlags,
+  print: (line: string) => void,
+): Promise<void> {
+  const running = flags.force ? undefined : await findRunning(claims, opened, flags, print)
   if (running === undefined) return
   const evidence = `a server with the labels ${printLabels(running.labels)} was running at ${new Date(running.renewedMs).toISOString()}`
   throw new PromhiveError('UNAVAILABLE', `cannot ${action}: ${evidence}. Stop it, and wait three minutes or add --force`)
+}
+
+/** An idle server renews its claim only after a probe. A dry run writes none, and --force does not wait for one. */
+async function findRunning(
+  claims: readonly Claim[],
+  { bucket, ports: { clock } }: OpenedBucket,
+  { dryRun, force }: CheckFlags,
+  print: (line: string) => void,
+): Promise<Claim | undefined> {
+  const open = claims.filter(({ isStopped, isReleased }) => !isStopped && !isReleased)
+  let running = runningAmong(open, clock.nowMs())
+  if (running !== undefined || open.length === 0 || dryRun || force) return running
+  const { labels } = open[0]!
+  print(`waiting up to ${probeWaitMs / 1000} seconds to see whether ${printLabels(labels)} is running`)
+  await probe(bucket, open)
+  const isRenewed = (claim: Claim): boolean => !claim.isStopped && !claims.some(({ renewedMs }) => renewedMs === claim.renewedMs)
+  for (let waitedMs = 0; running === undefined && waitedMs < probeWaitMs; waitedMs += pollEveryMs) {
+    await clock.sleep(pollEveryMs)
+    running = holdersOf(labels, await readClaims(bucket, labels)).find(isRenewed)
+  }
+  return running
 }

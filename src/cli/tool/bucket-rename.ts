@@ -4,7 +4,7 @@ import { deletionsPrefix } from '../../history/deletions.ts'
 import { holdersOf } from '../../history/identity/claims.ts'
 import { lineageOf } from '../../history/identity/lineage.ts'
 import { newRename } from '../../history/identity/label-change.ts'
-import { isKnown, objectionTo } from '../../history/identity/rename-check.ts'
+import { isKnown, objectionTo } from './bucket-rename-check.ts'
 import { putRename } from '../../history/identity/renames.ts'
 import { labelsEqual, printLabels } from '../../model/labels.ts'
 import { refuseIfRunning } from './bucket-release.ts'
@@ -14,11 +14,8 @@ import { exitCodes } from './check/io.ts'
 
 export type RenameFlags = Readonly<Record<'from' | 'to', Readonly<Record<string, string>>> & Record<'copy' | 'dryRun' | 'force', boolean>>
 
-export async function renameServer(
-  { bucket, catalog, ports }: OpenedBucket,
-  flags: RenameFlags,
-  print: (line: string) => void,
-): Promise<number> {
+export async function renameServer(opened: OpenedBucket, flags: RenameFlags, print: (line: string) => void): Promise<number> {
+  const { bucket, catalog, ports } = opened
   const [from, to] = [externalLabels(flags.from, 'rename', 'from'), externalLabels(flags.to, 'rename', 'to')]
   if (labelsEqual(from, to)) throw new PromhiveError('CONFIG_INVALID', 'cannot rename: --from and --to are the same labels')
   if (!isKnown(from, catalog)) throw new PromhiveError('NOT_FOUND', `cannot rename ${printLabels(from)}: no block has exactly these labels`)
@@ -28,8 +25,8 @@ export async function renameServer(
     throw new PromhiveError('NOT_FOUND', `cannot rename ${printLabels(from)}: ${objection}. If your labels are right, add --force`)
   const { presentOf } = lineageOf(catalog, Infinity)
   // After a change by their owner, only other nodes of its hive can still be using the old labels
-  if (kind === 'same' && !flags.force && presentOf(from) !== presentOf(to))
-    refuseIfRunning(`rename ${printLabels(from)}`, holdersOf(from, catalog.claims), ports.clock.nowMs())
+  if (kind === 'same' && presentOf(from) !== presentOf(to))
+    await refuseIfRunning(`rename ${printLabels(from)}`, holdersOf(from, catalog.claims), opened, flags, print)
   if (flags.dryRun) {
     const { length } = catalog.entries.filter(({ block }) => labelsEqual(block.labels, from))
     const blocks = `${length} ${length === 1 ? 'block' : 'blocks'} of ${printLabels(from)}`

@@ -120,9 +120,10 @@ function groupsIn(disk: Disk, directory: string): Group[] {
 }
 
 /** @param onSent gets the bytes that the bucket has read so far. */
-function countingBytes(bucket: Bucket, onSent: (bytes: number) => void): Pick<Bucket, 'put'> {
+function countingBytes(bucket: Bucket, onSent: (bytes: number) => void): Pick<Bucket, 'put' | 'get'> {
   let sent = 0
   return {
+    get: (key, range) => bucket.get(key, range),
     async put(key, { sizeBytes, read }) {
       await bucket.put(key, { sizeBytes, read: (offset, length) => (onSent(sent + offset), read(offset, length)) })
       sent += sizeBytes

@@ -29,7 +29,8 @@ export type LocalRemoval = Readonly<{ ulid: string } & ForExpiry>
 export type RemovalCounts = Record<(BucketRemoval | LocalRemoval)['reason'], number>
 
 type Journal = Readonly<{ logger: Logger; removals?: RemovalCounts }>
-export type FromBucket = Journal & Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'> }>
+/** `requireClaim` throws if this server may not destroy blocks now. */
+export type FromBucket = Journal & Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'>; requireClaim?: () => Promise<void> }>
 /** `drop` gets all blocks at once, so that queries do not see a time with only some of its shards. */
 export type FromDisk = Journal & Readonly<{ drop: (blocks: readonly LocalRemoval[]) => Promise<unknown> }>
 
@@ -58,6 +59,7 @@ export async function removeBlocks(from: FromBucket | FromDisk, blocks: readonly
     for (const block of blocks) note(block, 'a local block has expired')
     return
   }
+  if (blocks.length > 0) await from.requireClaim?.()
   for (const block of blocks as readonly BucketRemoval[])
     if (block.reason === 'marked' || block.reason === 'partial') {
       await removeObjects(from.bucket, block.ulid)

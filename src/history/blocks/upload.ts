@@ -17,9 +17,11 @@ export type UploadedAs = Readonly<{
   nowMs: number
 }>
 
+const comparedAtOnceBytes = 4 << 20
+
 /** A block that is already complete in the bucket is overwritten with the same bytes. Throws as the bucket and the disk do. */
 export async function uploadBlock(
-  bucket: Pick<Bucket, 'put'>,
+  bucket: Pick<Bucket, 'put' | 'get'>,
   disk: Disk,
   directory: string,
   meta: BlockMeta,
@@ -40,11 +42,22 @@ export async function uploadBlock(
     }
     try {
       await bucket.put(`${meta.ulid}/${path}`, source, signal)
+    } catch (thrown) {
+      // An interrupted upload may have left the file in a bucket that replaces no object
+      if (!(await isStored(bucket, `${meta.ulid}/${path}`, source).catch(() => false))) throw thrown
     } finally {
       file.close()
     }
   }
   await bucket.put(`${meta.ulid}/meta.json`, uploadOf(describedForThanos(meta, files, as)), signal)
+}
+
+async function isStored(bucket: Pick<Bucket, 'get'>, key: string, { sizeBytes, read }: UploadSource): Promise<boolean> {
+  for (let offset = 0; offset < sizeBytes; offset += comparedAtOnceBytes) {
+    const length = Math.min(comparedAtOnceBytes, sizeBytes - offset)
+    if (Buffer.compare(await bucket.get(key, { offset, length }), read(offset, length)) !== 0) return false
+  }
+  return sizeBytes > 0
 }
 
 function describedForThanos(

@@ -1,6 +1,7 @@
 // Object storage as the history needs it. Adapters: directory.ts (FILESYSTEM), s3.ts (S3 and other services with its protocol), gcs.ts,
 // azure.ts.
 import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
 
 /** `modifiedMs`: when the object was written, by the bucket's clock; NaN or missing if the bucket does not say. */
 export type BucketObject = Readonly<{ key: string; sizeBytes: number; modifiedMs?: number }>
@@ -28,6 +29,11 @@ export interface Bucket {
   /** Does nothing where there is no such object. */
   remove(key: string): Promise<void>
   close(): Promise<void>
+}
+
+/** Whether a request has failed because of the configuration or a missing right, and not because of an outage. */
+export function isRefusal(thrown: unknown): boolean {
+  return thrown instanceof PromhiveError && thrown.code === 'CONFIG_INVALID'
 }
 
 /** Bytes in memory as something to upload. */

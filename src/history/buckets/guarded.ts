@@ -2,7 +2,7 @@
 // so that not every query waits for a bucket that does not answer.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { Bucket, BucketObject } from './bucket.ts'
+import { isRefusal, type Bucket, type BucketObject } from './bucket.ts'
 
 /** How long requests fail without being sent. */
 const restMs = 10_000
@@ -80,8 +80,9 @@ export class GuardedBucket implements Bucket {
       return response
     } catch (thrown) {
       this.traffic.failures[operation]++
-      // other errors do not affect further requests: a full bucket can still be read, and one missing object says nothing about the others
-      if (thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'CONFIG_INVALID'))
+      // A bucket that is full or refuses writes can still be read, and one missing object says nothing about the others
+      const isRead = operation === 'list' || operation === 'get'
+      if (thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || (isRead && isRefusal(thrown))))
         this.#trouble = { thrown, atMs: this.#clock.monotonicMs() }
       throw thrown
     }

@@ -2,22 +2,24 @@
 //
 // A claim with a token that this data directory lacks was written by another one: this is a copy, a restored backup or an unrelated server,
 // or one of these has started elsewhere. The claim's id tells whether the two are related, and its renewals whether the other one runs.
+// A holder reads its claim every minute. It renews it before it changes the bucket, and when another server needs to know that it runs.
 //
 //   the claim on the configured labels is                  this server
 //   missing, its own, or its hive's                        holds it
 //   that of a related storage that has stopped             replaces that storage
 //   that of a related storage that may be running          waits until the claim expires
 //   renewed meanwhile, or that of an unrelated storage     writes nothing under these labels until `bucket release`
-import { PromhiveError } from '../../base/errors.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Serial } from '../../base/serial.ts'
 import { labelsEqual, labelsKey, printLabels, type Labels } from '../../model/labels.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
-import type { Bucket } from '../buckets/bucket.ts'
+import { isRefusal, type Bucket } from '../buckets/bucket.ts'
 import { readServers } from '../catalog-file.ts'
-import { derivedId, familyOf, holdersOf, lastLabelsOf, missedRenewalsMax, putClaim, readClaims, type Claim } from './claims.ts'
+import { derivedId, familyOf, holdersOf, lastLabelsOf, missedRenewalsMax, runningAmong, type Claim } from './claims.ts'
+import { isProbed, probe, putClaim, readClaims } from './claims.ts'
 import type { History } from '../history.ts'
 import { DirectoryIdentity } from './directory-identity.ts'
 import type { Origin } from './identity-file.ts'
@@ -34,8 +36,6 @@ export type ClaimOptions = Readonly<{
   node: number
   renewEveryMs: number
   origin: Origin | null
-  /** Whether the storage is known to have no samples at its start. */
-  isEmpty: boolean
 }>
 export type ClaimantDependencies = Readonly<{
   /** Without the history's guard, so that a server which may only read can still answer queries. */
@@ -51,6 +51,7 @@ export type ClaimantDependencies = Readonly<{
 type Holders = Readonly<{ all: readonly Claim[]; rivals: readonly Claim[] }>
 /** A change of labels. `isOwner`: this directory, or its hive, holds the claim on the old ones. */
 type Move = Readonly<{ from: Labels; old: Holders; isOwner: boolean }>
+type Occasion = 'timer' | 'write' | 'stop'
 
 const replacedMax = 32
 /** Until then, the original of a data directory that was copied while it was stopped may return, and keeps its blocks. */
@@ -70,10 +71,12 @@ export class Claimant {
   /** The labels whose claim this process holds. */
   #held: Labels | null = null
   #standing: Standing
-  /** When the bucket last confirmed the standing, on the monotonic clock. */
-  #checkedMs = -Infinity
+  /** The last attempt at a renewal: its time on the monotonic clock, and the number of claims and renames in the bucket. */
+  #renewal = { atMs: -Infinity, records: 0 }
+  /** Why the last check could not read or write the claim; '' if it could. */
+  #failure = ''
   /** By labels: the claims whose expiry is awaited, and since when they are unchanged. */
-  readonly #watched = new Map<string, Readonly<{ versions: string; sinceMs: number }>>()
+  readonly #watched = new Map<string, { versions: string; sinceMs: number; isProbed?: true }>()
   #timer: Timer | null = null
 
   constructor(options: ClaimOptions, labels: Labels, deps: ClaimantDependencies) {
@@ -90,7 +93,7 @@ export class Claimant {
     this.#schedule()
   }
 
-  /** Checks the claim if that has not happened yet. Failures are retried with the next renewal. */
+  /** Checks the claim if that has not happened yet. Failures are retried after an interval. */
   async start(): Promise<void> {
     if (this.#standing.state === 'unchecked') await this.#check().catch(() => {})
   }
@@ -102,20 +105,20 @@ export class Claimant {
     await this.#check().catch(() => {})
   }
 
-  /** To be called before each write. Throws UNAVAILABLE unless this server may upload samples, or store deletions. */
-  async require(write: 'samples' | 'deletions'): Promise<void> {
-    const isRecent = this.#deps.clock.monotonicMs() - this.#checkedMs < 2 * this.#options.renewEveryMs
-    if (write === 'deletions' || !isRecent) await this.#check()
+  /** To be called before each write. Throws unless this server may upload samples, mark and remove blocks, or store deletions. */
+  async require(write: 'samples' | 'removals' | 'deletions'): Promise<void> {
+    const isRecent = this.#deps.clock.monotonicMs() - this.#renewal.atMs < 2 * this.#options.renewEveryMs
+    if (write === 'deletions' || !isRecent) await this.#check('write').catch((thrown) => write === 'samples' || Promise.reject(thrown))
     const { state, problem } = this.#standing
-    if (state !== 'held' && (state !== 'recovering' || write === 'deletions'))
-      throw new PromhiveError('UNAVAILABLE', problem || `the claim on the labels ${printLabels(this.#wanted)} is being checked`)
+    if (state === 'held' || (state === 'recovering' && write !== 'deletions') || (state === 'unclaimed' && write === 'samples')) return
+    throw new PromhiveError('UNAVAILABLE', problem || `the claim on the labels ${printLabels(this.#wanted)} is being checked`)
   }
 
   /** Lets the next server with these samples continue at once. */
   async close(): Promise<void> {
     this.#timer?.cancel()
     this.#timer = null
-    if (this.#held !== null) await this.#check(true).catch(() => {})
+    if (this.#held !== null) await this.#check('stop').catch(() => {})
   }
 
   #schedule(): void {
@@ -126,16 +129,15 @@ export class Claimant {
     })
   }
 
-  #check(isStopping = false): Promise<void> {
+  #check(occasion: Occasion = 'timer'): Promise<void> {
     return this.#serial.run(async () => {
-      const { clock, history } = this.#deps
+      const { history } = this.#deps
+      this.#failure = ''
       if (history.listed === null) await history.list()
       const listed = new Set(history.listed!.renames.map(renameKey))
       for (const rename of this.#identity.stored.renames) if (!listed.has(renameKey(rename))) await this.#putRename(rename)
       const previous = this.#previousLabels()
-      const standing = labelsEqual(previous, this.#wanted) ? await this.#take(previous, isStopping) : await this.#move(previous, isStopping)
-      this.#checkedMs = clock.monotonicMs()
-      this.#stand(standing)
+      this.#stand(await (labelsEqual(previous, this.#wanted) ? this.#take(previous, occasion) : this.#move(previous, occasion)))
     })
   }
 
@@ -149,39 +151,53 @@ export class Claimant {
   #stand(standing: Standing): void {
     const { history, logger } = this.#deps
     if (standing.problem !== '' && standing.problem !== this.#standing.problem)
-      logger.warn({ problem: standing.problem }, 'the configured external labels cannot be used in the bucket now')
+      logger.warn({ problem: standing.problem }, 'this server does not hold the claim on its external labels in the bucket')
     this.#standing = standing
     history.stand(standing, this.#identity.stored.unnamedMs)
   }
 
   /** Changes the labels. If the new ones are not free, the owner of the old ones continues with those. */
-  async #move(from: Labels, isStopping: boolean): Promise<Standing> {
+  async #move(from: Labels, occasion: Occasion): Promise<Standing> {
     const to = this.#wanted
     const old = await this.#holders(from)
     const isOwner = old.all.length > 0 && old.rivals.length === 0
-    const standing = await this.#take(to, isStopping, { from, old, isOwner })
-    if (standing.state === 'held' || !isOwner) return standing
+    const standing = await this.#take(to, occasion, { from, old, isOwner })
+    if (standing.state === 'held' || standing.state === 'unclaimed' || !isOwner) return standing
     const problem = `${standing.problem}. Meanwhile this server keeps the labels ${printLabels(from)}`
-    return { ...(await this.#take(from, isStopping)), problem, isRefused: standing.isRefused }
+    return { ...(await this.#take(from, occasion)), problem, isRefused: standing.isRefused }
   }
 
   /** Takes or renews the claim on some labels, if this server may. */
-  async #take(labels: Labels, isStopping: boolean, move?: Move): Promise<Standing> {
+  async #take(labels: Labels, occasion: Occasion, move?: Move): Promise<Standing> {
     const holders = await this.#holders(labels)
     const isRenewal = this.#held !== null && labelsEqual(this.#held, labels) && holders.rivals.length === 0
-    const successor = isRenewal ? labels : this.#successorOf(labels, holders)
-    const rivals = [...holders.rivals, ...(labelsEqual(successor, labels) ? [] : (await this.#holders(successor)).rivals)]
-    const obstacle = isRenewal ? null : this.#obstacle(labels, holders, rivals, move)
+    if (isRenewal && occasion === 'timer' && !(await this.#isRenewalDue(holders))) {
+      this.#identity.update({ renewedMs: Math.ceil(this.#deps.clock.nowMs()) })
+      return holding(labels)
+    }
+    const successors = isRenewal ? [] : await this.#successorsOf(labels, holders)
+    const rivals = [...holders.rivals, ...successors]
+    const obstacle = isRenewal ? null : await this.#obstacle(labels, holders, rivals, move)
     if (obstacle !== null) {
       if (move?.isOwner !== true) this.#held = null
       return obstacle
     }
-    // Queries need not wait for the write, which fails for good with read-only credentials
-    if (this.#standing.state === 'unchecked' && move === undefined) this.#stand({ ...this.#standing, deletionsUntilMs: null })
-    await this.#claim({ labels, isStopped: isStopping }, holders, rivals, move)
-    if (rivals.length > holders.rivals.length) await this.#putRename({ ...this.#rename(successor, labels), finalMs: 0 })
+    await this.#claim({ labels, isStopped: occasion === 'stop' }, holders, rivals, move)
+    if (successors.length > 0) await this.#putRename({ ...this.#rename(successors[0]!.labels, labels), finalMs: 0 })
+    const problem = `this server deletes nothing in the bucket until it can renew its claim: ${this.#failure}`
+    if (this.#failure !== '') return { ...holding(labels), state: 'unclaimed', deletionsUntilMs: this.#startedMs, problem }
     if (rivals.length > 0) this.#deps.logger.info({ labels: printLabels(labels) }, 'this server replaces an earlier one in the bucket')
     return holding(labels)
+  }
+
+  /** New servers, copies, and nodes of this hive with other labels all tell by a renewal that these labels are in use (lineage.ts). */
+  async #isRenewalDue({ all }: Holders): Promise<boolean> {
+    const { claims, renames } = this.#deps.history.listed!
+    const own = all.find((claim) => this.#identity.hasWritten(claim))
+    if (own === undefined || own.isStopped || own.isReleased || this.#standing.state !== 'held' || this.#failure !== '') return true
+    const apart = claims.filter(({ hive, labels }) => hive !== '' && hive === own.hive && !labelsEqual(labels, own.labels))
+    const hasNewRecords = claims.length + renames.length !== this.#renewal.records
+    return hasNewRecords || runningAmong(apart, own.renewedMs) !== undefined || isProbed(this.#deps.bucket, own)
   }
 
   /** Writes the claim, then the change of labels, and last the data directory, so that a start after a crash repeats the missing steps. */
@@ -198,7 +214,8 @@ export class Claimant {
     const id = (rivals[0] ?? holders.all[0])?.id || (isFork || known === '' ? derivedId(known, hive || seed) : known)
     const allies = holders.all.filter((claim) => claim.hive === hive && (hive !== '' || holders.rivals.length === 0))
     const term = allies[0]?.term ?? (holders.all[0]?.term ?? 0) + 1
-    const replaced = new Set([...holders.all, ...rivals].flatMap((claim) => claim.replaced).concat(rivals.map(({ token }) => token)))
+    const earlier = [...holders.all, ...rivals].flatMap((claim) => claim.replaced)
+    const replaced = [...new Set([...earlier, ...rivals.map(({ token }) => token)])].slice(-replacedMax)
     const renewedMs = largest([Math.ceil(clock.nowMs()), ...holders.all.map((claim) => claim.renewedMs + 1)])
     const rename = move && this.#renameOf(move, labels, rivals)
     if (!this.#identity.hasLabels)
@@ -207,24 +224,28 @@ export class Claimant {
         unnamedMs: knownMs === 0 && !hasBlocks(labels, history.listed!) ? renewedMs : 0,
       })
     const token = this.#identity.newToken(seed, history.listed!.claims)
-    const claim = { labels, id, hive, node, term, token, renewedMs, isStopped, isReleased: false }
-    await this.#putClaim({ ...claim, replaced: [...replaced].slice(-replacedMax) })
+    const claim = { labels, id, hive, node, term, token, renewedMs, isStopped, isReleased: false, replaced }
+    if (this.#failure === '') await this.#putClaim(claim).catch((thrown: unknown) => (this.#failure = messageOf(thrown)))
     if (rename) await this.#putRename(rename)
     // Its token stays, because the original of a copy must still recognize it
-    for (const old of move?.old.all ?? []) if (this.#identity.hasWritten(old)) await putClaim(bucket, { ...old, isStopped: true })
+    for (const old of move?.old.all ?? [])
+      if (this.#identity.hasWritten(old)) await putClaim(bucket, { ...old, isStopped: true }).catch(() => {})
+    this.#renewal = { atMs: clock.monotonicMs(), records: history.listed!.claims.length + history.listed!.renames.length }
     this.#identity.update({ labels, id, startedMs: 0, renames: [], ...(labelsEqual(labels, this.#wanted) && { rivalRenewals: 0 }) })
   }
 
-  /** The labels to which the last holder has changed. Its blocks went with it, so it also holds the old ones. */
-  #successorOf(labels: Labels, { all }: Holders): Labels {
+  /** The claims on the labels to which the last holder has changed. It also holds the old ones, unless only those were released. */
+  async #successorsOf(labels: Labels, { all }: Holders): Promise<readonly Claim[]> {
     const { history, clock } = this.#deps
     // Until the change is final, a directory that had the labels before may take them back: the other one was then only a copy
     const isOriginal = all.some((claim) => this.#identity.hasWritten(claim) || this.#identity.wasReplacedBy(claim))
-    return lineageOf(history.listed!, isOriginal ? clock.nowMs() : Infinity).presentOf(labels)
+    const present = lineageOf(history.listed!, isOriginal ? clock.nowMs() : Infinity).presentOf(labels)
+    const successors = labelsEqual(present, labels) ? [] : (await this.#holders(present)).rivals
+    return all[0]?.isReleased && !successors.every(({ isReleased }) => isReleased) ? [] : successors
   }
 
   /** Why the labels cannot be taken now; null if they can. */
-  #obstacle(labels: Labels, { all }: Holders, rivals: readonly Claim[], move: Move | undefined): Standing | null {
+  async #obstacle(labels: Labels, { all }: Holders, rivals: readonly Claim[], move: Move | undefined): Promise<Standing | null> {
     const listed = this.#deps.history.listed!
     const refused = (): Standing => refusal(labels, this.#deps.history.unappliedDeletions([labels, ...rivals.map((rival) => rival.labels)]))
     const renames = move === undefined ? [] : renamesBetween(move.from, labels, listed)
@@ -236,17 +257,17 @@ export class Claimant {
     if (rivals.length === 0) {
       // After a crash, the last token is here. It also is in a copy of a running server's directory, until that server renews its claim.
       const mayBeRunning = this.#options.hive === '' && this.#held === null && move === undefined && !all[0]!.isStopped
-      return mayBeRunning && !this.#haveExpired(labels, all) ? { ...holding(labels), state: 'recovering' } : null
+      return mayBeRunning && !(await this.#haveExpired(labels, all)) ? { ...holding(labels), state: 'recovering' } : null
     }
     if (rivals.every(({ isReleased }) => isReleased)) return null
-    const haveExpired = this.#haveExpired(labels, rivals)
+    const haveExpired = await this.#haveExpired(labels, rivals)
     if (!this.#mayReplace(labels, rivals, renames, move)) return refused()
     const { id, tokens, startedMs } = this.#identity.stored
     const haveStopped = rivals.every(({ isStopped }) => isStopped)
     // An empty disk may also be a new server that has these labels by mistake, and starts while their owner restarts
     if (haveExpired || (haveStopped && (id !== '' || this.#identity.hasLabels))) return null
-    // A directory with tokens may be the original, whose samples its copy's deletions would destroy. A backup or an empty disk is not.
-    const isRestored = tokens.length === 0 && (haveStopped || id !== '' || this.#identity.hasLabels || this.#options.isEmpty)
+    // A directory with tokens may be the original, whose samples its copy's deletions would destroy. A backup is not.
+    const isRestored = tokens.length === 0 && (id !== '' || this.#identity.hasLabels)
     return waiting(labels, isRestored ? startedMs || this.#startedMs : -Infinity)
   }
 
@@ -268,15 +289,18 @@ export class Claimant {
   }
 
   /** Expiry is measured here, because the clocks of two servers may differ. */
-  #haveExpired(labels: Labels, claims: readonly Claim[]): boolean {
-    const nowMs = this.#deps.clock.monotonicMs()
+  async #haveExpired(labels: Labels, claims: readonly Claim[]): Promise<boolean> {
+    const { clock, bucket } = this.#deps
     const versions = JSON.stringify(claims.map(({ token, renewedMs }) => [token, renewedMs]))
-    const watched = this.#watched.get(labelsKey(labels))
-    if (watched?.versions === versions) return nowMs - watched.sinceMs >= missedRenewalsMax * this.#options.renewEveryMs
-    this.#watched.set(labelsKey(labels), { versions, sinceMs: nowMs })
+    const before = this.#watched.get(labelsKey(labels))
+    let watched = before?.versions === versions ? before : { versions, sinceMs: clock.monotonicMs() }
     const { rivalRenewals } = this.#identity.stored
-    if (watched !== undefined && rivalRenewals <= overlappingRenewalsMax) this.#identity.update({ rivalRenewals: rivalRenewals + 1 })
-    return false
+    if (before && before !== watched && rivalRenewals <= overlappingRenewalsMax) this.#identity.update({ rivalRenewals: rivalRenewals + 1 })
+    // A server that cannot write a probe cannot take the claim either, so the expiry only lets it upload
+    if (!watched.isProbed && (await probe(bucket, claims).catch(() => false)))
+      watched = { versions, sinceMs: clock.monotonicMs(), isProbed: true }
+    this.#watched.set(labelsKey(labels), watched)
+    return clock.monotonicMs() - watched.sinceMs >= missedRenewalsMax * this.#options.renewEveryMs
   }
 
   /** Null if the blocks with the old labels have nothing to do with this storage, as in another bucket. */
@@ -299,8 +323,12 @@ export class Claimant {
   async #holders(labels: Labels): Promise<Holders> {
     const { hive, node } = this.#options
     const { bucket, history } = this.#deps
-    const claims = await readClaims(bucket, labels)
     const listed = holdersOf(labels, history.listed!.claims)
+    const claims = await readClaims(bucket, labels).catch((thrown: unknown) => {
+      if (!isRefusal(thrown)) throw thrown
+      this.#failure = messageOf(thrown)
+      return listed
+    })
     // A node that joins may bring a rename. And only a whole list tells a bucket without claims from a disk that is not mounted.
     const hasNewNode = this.#held !== null && holdersOf(labels, claims).length > listed.length && listed.length > 0
     if (hasNewNode || (claims.length === 0 && listed.length > 0)) await history.list()

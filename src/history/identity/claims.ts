@@ -1,15 +1,16 @@
 // Records which storage uses a set of external labels in a bucket. Thanos knows a server only by its labels, so blocks and deletions are
 // filed under them. Only the storage that holds their claim may write there (claimant.ts).
 //
-//   promhive/claims/‹hash of the labels›/‹node›.json
+//   promhive/claims/‹hash of the labels›/‹node›.json     ‹node›.probe: a token. If its server is running, it renews the claim
 //
 // Each node of a hive has its own object, so no two processes of one storage write the same key, and no conditional write is needed.
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { count, flag, integer, list, object, text } from '../../base/shape.ts'
 import { labelsEqual, type Labels } from '../../model/labels.ts'
+import { isDamage } from '../../tsdb/block/corrupt.ts'
 import { ulidFrom } from '../../tsdb/block/ulid.ts'
 import { uploadOf, type Bucket } from '../buckets/bucket.ts'
+import { putRecord, recordDecoder } from '../buckets/records.ts'
 
 export type Claim = Readonly<{
   labels: Labels
@@ -32,22 +33,24 @@ export type Claim = Readonly<{
 }>
 
 export const claimsPrefix = 'promhive/claims/'
-/** A claim whose server has missed this many renewals has expired. */
+/** A server checks its claim at each interval. The claim has expired if it is not renewed within this many of them after a probe. */
 export const missedRenewalsMax = 3
 export const renewEveryMsUsual = 60_000
 
-const claimShape = object({
-  labels: list(text),
-  id: text,
-  hive: text,
-  node: count,
-  term: count,
-  token: text,
-  renewedMs: integer,
-  isStopped: flag,
-  isReleased: flag,
-  replaced: list(text),
-})
+export const decodeClaim = recordDecoder<Claim>(
+  object({
+    labels: list(text),
+    id: text,
+    hive: text,
+    node: count,
+    term: count,
+    token: text,
+    renewedMs: integer,
+    isStopped: flag,
+    isReleased: flag,
+    replaced: list(text),
+  }),
+)
 
 /** The id of a fork begins with that of its first original, so that relatives know each other in any bucket. */
 export function derivedId(original: string, random: string): string {
@@ -63,30 +66,30 @@ function prefixOf(labels: Labels): string {
 }
 
 export function putClaim(bucket: Bucket, claim: Claim): Promise<void> {
-  return bucket.put(`${prefixOf(claim.labels)}${claim.node}.json`, uploadOf(utf8Bytes(JSON.stringify(claim) + '\n')))
+  return putRecord(bucket, `${prefixOf(claim.labels)}${claim.node}.json`, claim)
 }
 
-/** @throws PromhiveError STORAGE_CORRUPT that names the file. */
-export function decodeClaim(bytes: Uint8Array, path: string): Claim {
-  try {
-    return claimShape(JSON.parse(utf8Text(bytes)), '')
-  } catch (thrown) {
-    throw new PromhiveError('STORAGE_CORRUPT', `${path} is damaged: ${messageOf(thrown)}`, { path }, thrown)
-  }
+/** Asks the servers that may be running to renew these claims. */
+export async function probe(bucket: Bucket, claims: readonly Claim[]): Promise<true> {
+  for (const { labels, node, token, isStopped } of claims)
+    if (!isStopped) await bucket.put(`${prefixOf(labels)}${node}.probe`, uploadOf(utf8Bytes(token)))
+  return true
+}
+
+export async function isProbed(bucket: Bucket, { labels, node, token }: Claim): Promise<boolean> {
+  return token === (await bucket.get(`${prefixOf(labels)}${node}.probe`).then(utf8Text, () => null))
 }
 
 /** Throws as the bucket does. A damaged claim is left out, so that its holder writes it again; the catalog reports it meanwhile. */
 export async function readClaims(bucket: Bucket, labels: Labels): Promise<Claim[]> {
   const claims: Claim[] = []
   for await (const page of bucket.list(prefixOf(labels)))
-    for (const { key } of page.filter((one) => one.key.endsWith('.json'))) {
-      const bytes = await bucket.get(key)
+    for (const { key } of page.filter((one) => one.key.endsWith('.json')))
       try {
-        claims.push(decodeClaim(bytes, key))
-      } catch {
-        continue
+        claims.push(decodeClaim(await bucket.get(key), key))
+      } catch (thrown) {
+        if (!isDamage(thrown)) throw thrown
       }
-    }
   return claims
 }
 

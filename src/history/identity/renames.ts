@@ -3,13 +3,12 @@
 //
 // The owner of the old labels has proved that by its claim (claimant.ts), and its change becomes final by itself. A copy or a backup that
 // starts with new labels only shares the past of the old ones, unless the operator says that it replaces their owner (lineage.ts).
-import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { shellWord } from '../../base/escapes.ts'
 import { flag, integer, list, object, text, textOf, withDefault, type Shape } from '../../base/shape.ts'
 import { labelPairs, printLabels, type Labels } from '../../model/labels.ts'
 import { ulidFrom } from '../../tsdb/block/ulid.ts'
-import { uploadOf, type Bucket } from '../buckets/bucket.ts'
+import type { Bucket } from '../buckets/bucket.ts'
+import { putRecord, recordDecoder } from '../buckets/records.ts'
 
 /** Servers record `unconfirmed`, and the operator `same` or `copy`. Release 0.4 recorded `occupied` for labels that were in use. */
 const kinds = ['same', 'copy', 'unconfirmed', 'occupied'] as const
@@ -44,22 +43,14 @@ export const renameShape: Shape<Rename> = object({
   isRelated: optional(flag),
   finalMs: optional(integer),
 })
+export const decodeRename = recordDecoder(renameShape)
 
 export function renameKey({ from, to, kind, atMs }: Rename): string {
   return `${renamesPrefix}${ulidFrom(atMs, JSON.stringify([from, to, kind]))}.json`
 }
 
 export function putRename(bucket: Bucket, rename: Rename): Promise<void> {
-  return bucket.put(renameKey(rename), uploadOf(utf8Bytes(JSON.stringify(rename) + '\n')))
-}
-
-/** @throws PromhiveError STORAGE_CORRUPT that names the file. */
-export function decodeRename(bytes: Uint8Array, path: string): Rename {
-  try {
-    return renameShape(JSON.parse(utf8Text(bytes)), '')
-  } catch (thrown) {
-    throw new PromhiveError('STORAGE_CORRUPT', `${path} is damaged: ${messageOf(thrown)}`, { path }, thrown)
-  }
+  return putRecord(bucket, renameKey(rename), rename)
 }
 
 export function labelFlags(name: string, labels: Labels): string[] {

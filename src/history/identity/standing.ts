@@ -10,10 +10,11 @@ export type Standing = Readonly<{
   /**
    * - `unchecked`: the bucket has not been read yet.
    * - `recovering`: it has the last token, but may be a copy of a running server. It uploads samples, but stores no deletions.
+   * - `unclaimed`: no rival is visible, but the claim cannot be read or written. It uploads samples, but destroys nothing.
    * - `waiting`: for the claim of the server that it replaces to expire.
    * - `refused`: the labels are another server's, until the operator decides.
    */
-  state: 'unchecked' | 'held' | 'recovering' | 'waiting' | 'refused'
+  state: 'unchecked' | 'held' | 'recovering' | 'unclaimed' | 'waiting' | 'refused'
   /** The bucket's deletions under these labels are meant for its local samples if they were made by this time; null: all are. */
   deletionsUntilMs: number | null
   /** Whether the configured labels are another server's, even if it still holds its old ones. */
@@ -39,7 +40,7 @@ export function refusal(labels: Labels, unapplied: readonly Deletion[]): Standin
     `another server has used the labels ${printLabels(labels)} in the bucket, so this one writes nothing under them`,
     'If it is a copy or a new server, give it other external labels',
     `If it replaces the other one, stop that and run "${command}" with the --objstore.config-file of this server`,
-    ...(files === '' ? [] : [`It will then apply these deletions to its samples, unless you remove them: ${files}`]),
+    ...(files === '' ? [] : [`It may then apply these deletions to its samples, unless you remove them: ${files}`]),
   ]
   return { labels, state: 'refused', deletionsUntilMs: -Infinity, isRefused: true, problem: sentences.join('. ') }
 }

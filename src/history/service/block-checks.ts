@@ -36,9 +36,15 @@ export class BlockChecks {
   readonly #restsUntilMs = new Map<string, number>()
   /** The blocks for which retention waits. The first one is being checked. */
   readonly #queue = new Map<string, BucketBlock>()
+  /** The blocks whose last check could not be completed. */
+  readonly #failed = new Set<string>()
 
   constructor(deps: BlockChecksDependencies) {
     this.#deps = deps
+  }
+
+  get isFailing(): boolean {
+    return this.#deps.status().ownBlocks.some(({ ulid }) => this.#failed.has(ulid))
   }
 
   /** The blocks with the samples of this time, if each has passed a recent check. Otherwise null, and the missing checks begin. */
@@ -87,14 +93,17 @@ export class BlockChecks {
     const { clock, logger, status, check } = this.#deps
     const { ulid } = request
     const listed = new Set(status().ownBlocks.map((block) => block.ulid))
-    for (const map of [this.#checkedMs, this.#restsUntilMs]) for (const name of map.keys()) if (!listed.has(name)) map.delete(name)
+    for (const map of [this.#checkedMs, this.#restsUntilMs, this.#failed])
+      for (const name of map.keys()) if (!listed.has(name)) map.delete(name)
     if (status().trouble !== null || clock.monotonicMs() < (this.#restsUntilMs.get(ulid) ?? -Infinity)) return { kind: 'unknown' }
     try {
       const result = await check(request)
+      this.#failed.delete(ulid)
       if (result.kind === 'intact') this.#checkedMs.set(ulid, result.checkedMs)
       return result
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE')) this.#restsUntilMs.set(ulid, clock.monotonicMs() + restMs)
+      this.#failed.add(ulid)
       logger.warn({ ulid, err: messageOf(thrown) }, 'A block in the bucket cannot be checked now: its local samples stay until it is')
       return { kind: 'unknown' }
     }

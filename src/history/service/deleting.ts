@@ -4,6 +4,7 @@
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { doubted } from '../coverage.ts'
+import { deletionsPrefix } from '../deletions.ts'
 import type { HistoryStatus } from '../history.ts'
 import { missedRenewalsMax } from '../identity/claims.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -11,8 +12,15 @@ import type { HistoryState } from './state.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { Labels } from '../../model/labels.ts'
-import { implies, requestsOf, type RequestedDeletion } from '../../storage/shared/ledger.ts'
+import { missingFrom, recordOnly, requestsOf, type RequestedDeletion } from '../../storage/shared/ledger.ts'
 import { olderDeletions, recordOlderDeletions } from './older-deletions.ts'
+
+/** Nothing shows that the storage's samples come from the server that had its labels before, as in the directory of a Prometheus. */
+export type UnknownOrigin = Readonly<{
+  hasSamples: boolean
+  /** Records that further deletions under these labels are the storage's own. */
+  settle: () => void
+}>
 
 export type DeletingDependencies = Readonly<{
   logger: Logger
@@ -23,6 +31,9 @@ export type DeletingDependencies = Readonly<{
   /** --history.delete-other-servers */
   ofAllServers: boolean
   status: () => HistoryStatus
+  /** Lists the bucket. */
+  list: () => Promise<unknown>
+  unknownOrigin: UnknownOrigin | null
   /** Passes the state on to the other nodes of a hive. */
   announce: () => Promise<unknown>
   /** Writes the state's deletions to the bucket. */
@@ -35,14 +46,18 @@ export type DeletingDependencies = Readonly<{
 }>
 
 const pollsPerRenewal = 10
+const appliedMessage = 'The deletions in the bucket are applied to the storage'
 
 export class Deleting {
   readonly #deps: DeletingDependencies
   /** The last status in which no deletion was missed. Every query asks. */
   #applied: HistoryStatus | null = null
+  #unknownOrigin: UnknownOrigin | null
+  #hasWaited = false
 
   constructor(deps: DeletingDependencies) {
     this.#deps = deps
+    this.#unknownOrigin = deps.unknownOrigin
   }
 
   /** How far a deletion reaches in the bucket. */
@@ -74,7 +89,7 @@ export class Deleting {
     for (let i = 0; i <= missedRenewalsMax * pollsPerRenewal && ['recovering', 'waiting'].includes(status().standing.state); i++)
       await clock.sleep(renewEveryMs / pollsPerRenewal)
     await upload().catch((thrown: unknown) => {
-      const when = status().standing.state === 'refused' ? 'this server holds its labels' : 'it is back'
+      const when = ['refused', 'unclaimed'].includes(status().standing.state) ? 'this server holds its labels' : 'it is back'
       const message = `the samples are deleted here, but the bucket learns of it only when ${when}: ${messageOf(thrown)}`
       throw new PromhiveError('UNAVAILABLE', message, {}, thrown)
     })
@@ -88,8 +103,34 @@ export class Deleting {
   }
 
   #missed(deletions: readonly Deletion[]): Deletion[] {
-    const { state } = this.#deps
-    return state.unapplied(deletions).filter((deletion) => !state.deletions.some((one) => implies(one, deletion)))
+    return missingFrom(this.#deps.state.deletions, deletions)
+  }
+
+  /**
+   * Enters the deletions of earlier servers in the ledger of a storage of unknown origin, without applying them. Its samples then count as
+   * written after them: they stay, and are exempt from them in the bucket.
+   */
+  async skipUnrelated(): Promise<void> {
+    if (this.#unknownOrigin === null) return
+    const { logger, status, list, append } = this.#deps
+    // Until the labels are this server's, the earlier one may store more deletions
+    const isFinal = ['held', 'unclaimed'].includes(status().standing.state)
+    if (isFinal && this.#hasWaited) await list()
+    this.#hasWaited = true
+    const { deletions, unprovenDeletions, partnerDeletions } = status()
+    const own = this.#missed([...deletions, ...unprovenDeletions])
+    const skipped = [...own, ...this.#deps.state.unapplied(partnerDeletions)].map((one) => ({ ...one, isInherited: true }))
+    for (const deletion of skipped) await append(recordOnly(deletion))
+    await this.#adopt(skipped)
+    if (own.length > 0 && this.#unknownOrigin.hasSamples)
+      logger.warn(
+        { files: own.map(({ id }) => `${deletionsPrefix}${id}.json`).join(', ') },
+        'Deletions in the bucket are not applied to local samples, which may come from another server: send delete_series again if they should be',
+      )
+    else if (own.length > 0) logger.info({ deletions: own.length }, appliedMessage)
+    if (!isFinal) return
+    this.#unknownOrigin.settle()
+    this.#unknownOrigin = null
   }
 
   /** Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket. */
@@ -97,11 +138,12 @@ export class Deleting {
     const { state, logger, announce, ledger, append, presentBlocks, status } = this.#deps
     await this.#adopt(requestsOf(await ledger()))
     await recordOlderDeletions(state, append)
+    await this.skipUnrelated()
     const { deletions } = status()
     const missed = this.#missed(deletions)
     // The ledger drops implied deletions, but uploads need exemptions from them too
     await this.#adopt(deletions.filter((deletion) => !missed.includes(deletion)))
-    if (missed.length === 0) return
+    if (missed.length === 0 || this.#unknownOrigin !== null) return
     // The storage also loses samples that were written after a deletion, which only the bucket can tell apart
     state.record(state.target, doubted(state.coverage, missed))
     await announce()
@@ -109,6 +151,6 @@ export class Deleting {
       await append({ matchers, startMs: request.startMs, endMs: request.endMs, ...(await presentBlocks()), request, isRepeat: true })
     await this.#adopt(missed)
     await announce()
-    logger.info({ deletions: missed.length }, 'The deletions in the bucket are applied to the storage')
+    logger.info({ deletions: missed.length }, appliedMessage)
   }
 }

@@ -2,7 +2,13 @@ import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import { operationNames } from '../buckets/guarded.ts'
 import type { HistoryStatus } from '../history.ts'
 
-export function historyMetrics(status: HistoryStatus, waitingWindows: number, expiredBlocks: number): MetricFamily[] {
+/** @param failing the tasks of the main thread, as in the status. */
+export function historyMetrics(
+  status: HistoryStatus,
+  waitingWindows: number,
+  expiredBlocks: number,
+  failing: Readonly<Record<string, boolean>>,
+): MetricFamily[] {
   const { traffic } = status
   const single = (name: string, kind: 'counter' | 'gauge', help: string, value: number): MetricFamily =>
     singleMetric(kind, `promhive_history_${name}`, help, value)
@@ -46,6 +52,16 @@ export function historyMetrics(status: HistoryStatus, waitingWindows: number, ex
         suffix: '',
         labels: ['reason', reason],
         value,
+      })),
+    },
+    {
+      name: 'promhive_history_task_failing',
+      help: 'Whether the last attempt at a task has failed: upload, deletion, check, compaction, cleanup, or the renewal of the claim.',
+      kind: 'gauge',
+      samples: Object.entries({ ...failing, ...status.failing }).map(([task, isFailing]) => ({
+        suffix: '',
+        labels: ['task', task],
+        value: Number(isFailing),
       })),
     },
     byOperation('requests_total', 'Requests to the bucket.', traffic.requests),

@@ -62,6 +62,12 @@ export async function newestSampleMs({ workers }: Readonly<{ workers: StorageWor
   return largest([...(blocks.flat() as ListedBlock[]), ...heads].map(({ maxTime }) => maxTime))
 }
 
+/** Whether this node has blocks that no shard has written. */
+export async function hasForeignBlocks({ workers }: Readonly<{ workers: StorageWorkers }>): Promise<boolean> {
+  const blocks = (await workers.requestAll(operations.blocks, null)).flat() as ListedBlock[]
+  return blocks.some(({ promhive }) => promhive === undefined)
+}
+
 /**
  * For a single server at its start: the time after its newest sample that could have been uploaded by now. Only the bucket's list shows
  * whether the server was down then, or its disk is an old copy.

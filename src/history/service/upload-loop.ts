@@ -14,9 +14,14 @@ const firstUploadMs = 3_000
 /** The same after a failure in a hive: often a node has only just joined or left. */
 const againMs = 10_000
 
+const failureMessages = {
+  upload: 'Blocks cannot be uploaded now: they stay here until they are',
+  deletion: 'Deletions cannot be stored in the bucket now: until then, they apply only here',
+}
+
 export type UploadLoop = Readonly<{
-  /** Why the last upload failed; '' if it succeeded. */
-  trouble(): string
+  /** Why the last upload of blocks, and that of deletions, has failed; '' if it succeeded. */
+  troubles: Readonly<Record<'upload' | 'deletion', string>>
   stop(): void
 }>
 
@@ -52,7 +57,11 @@ export function startUploadLoop({
   /** Whether this node uploads and compacts now. */
   let isAtWork = hive === null
   let timer: Timer
-  let trouble = ''
+  const troubles = { upload: '', deletion: '' }
+  const note = (task: keyof typeof troubles, why = ''): void => {
+    if (why !== '' && why !== troubles[task] && !closed) logger.warn({ err: why }, failureMessages[task])
+    troubles[task] = why
+  }
   const isClockDoubted = (): boolean => hive?.membership.clocks.isDoubted ?? false
   const mayWrite = (): boolean => !['waiting', 'refused'].includes(client.status!.standing.state)
   /** Returns whether more windows are due at once. */
@@ -60,24 +69,24 @@ export function startUploadLoop({
     try {
       await hive?.exchange.pull()
       isAtWork = hive === null || (await hive.turns.isAtWork())
-      if (isAtWork) await deleting.repeatMissed()
+      await (isAtWork ? deleting.repeatMissed() : deleting.skipUnrelated())
       if (!mayWrite()) {
         // Queries and retention need the record, and the history itself reports the reason
         if (isAtWork) await shipping.observe()
-        trouble = ''
+        note('upload')
+        note('deletion')
         return false
       }
-      if (client.status!.standing.state !== 'recovering') await client.call('uploadDeletions', null)
+      if (client.status!.standing.state !== 'recovering')
+        note('deletion', await client.call('uploadDeletions', null).then(() => '', messageOf))
       await client.call(isAtWork ? 'upload' : 'drop', null)
       const hasMore = isAtWork && (await shipping.run())
       if (isAtWork) await hive?.exchange.announce()
-      trouble = ''
+      note('upload')
       return hasMore
     } catch (thrown) {
       if (thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL') await client.call('emptyCache', null).catch(() => {})
-      const why = messageOf(thrown)
-      if (why !== trouble && !closed) logger.warn({ err: why }, 'Blocks cannot be uploaded now: they stay here until they are')
-      trouble = why
+      note('upload', messageOf(thrown))
       return false
     }
   }
@@ -106,7 +115,7 @@ export function startUploadLoop({
     // Compaction also applies the bucket's retention. It waits for the end of a backfill, so that it rewrites each block only once.
     if (!retentionJump.check() && !hasMore) await compact()
     isRunning = false
-    uploadAfter(hasMore ? firstUploadMs : hive !== null && trouble !== '' ? againMs : uploadEveryMs)
+    uploadAfter(hasMore ? firstUploadMs : hive !== null && troubles.upload !== '' ? againMs : uploadEveryMs)
   }
   uploadAfter(firstUploadMs)
   const unwatch = hive?.membership.work.onChange(() => {
@@ -115,7 +124,7 @@ export function startUploadLoop({
     uploadAfter(firstUploadMs)
   })
   return {
-    trouble: () => trouble,
+    troubles,
     stop() {
       closed = true
       repair.stop()

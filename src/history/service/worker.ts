@@ -38,11 +38,11 @@ export function startHistory(
   const readConfig = (): string => (config === '' ? decodeText(ports.disk.read(configFile)) : config)
   const logger = forwardingLogger(post)
   const bucket = new ConfiguredBucket(readConfig, configFile || '--objstore.config', { ...ports, userAgent, logger })
-  const history = new History(options, { ...ports, bucket, logger, listed: (status) => post({ kind: 'status', status }) })
+  const requireClaim = (): Promise<void> => claimant.require('removals')
+  const history = new History(options, { ...ports, bucket, logger, requireClaim, listed: (status) => post({ kind: 'status', status }) })
   history.hide(setup.deletions ?? [])
   const claimant = new Claimant(setup.claim, options.identity.externalLabels, { ...ports, ...options, bucket, logger, history })
   const briefly = (work: Promise<void>): Promise<void> => Promise.race([work, ports.clock.sleep(claimWaitMs)])
-  const writing = <T>(write: () => Promise<T>): Promise<T> => claimant.require('samples').then(write)
   const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
   const handlers: Handlers = {
     list: async () => (await history.listAgain(), await claimant.start(), null),
@@ -57,8 +57,8 @@ export function startHistory(
       if (history.hasWaitingBlocks) await claimant.require('samples')
       return (await history.upload(), null)
     },
-    ship: (window) => writing(() => history.ship(window)),
-    discard: async (ulid) => (await writing(() => history.discard(ulid)), null),
+    ship: (window) => claimant.require('samples').then(() => history.ship(window)),
+    discard: async (ulid) => (await history.discard(ulid), null),
     check: (request) => history.check(request),
     extract: async (request) => (await history.extract(request), null),
     hide: (deletions) => (history.hide(deletions), null),
@@ -68,12 +68,7 @@ export function startHistory(
       return (await history.uploadDeletions(), null)
     },
     drop: async () => (await history.drop(), null),
-    // Uploads report why the claim is not held
-    compact: () =>
-      claimant.require('samples').then(
-        () => history.compact(),
-        () => false,
-      ),
+    compact: () => history.compact(),
     emptyCache: () => (history.emptyCache(), null),
     status: () => history.status(),
     overview: () => history.overview(),

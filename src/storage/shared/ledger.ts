@@ -24,7 +24,7 @@ export function repeatOf(deletion: BatchDeletion): BatchDeletion {
   return { ...deletion, endMs: Math.min(deletion.endMs, deletion.request!.endMs), isRepeat: true }
 }
 
-/** Only adds a request to the ledger, because its samples are gone already. */
+/** Only adds a request to the ledger, without deleting samples. */
 export function recordOnly({ matchers, ...request }: RequestedDeletion): BatchDeletion {
   return { ...never, matchers, request, isRepeat: true }
 }
@@ -35,10 +35,21 @@ export function reapplying(reapplies: Required<BatchDeletion>['reapplies']): Bat
 }
 
 /** Whether `a` is `b`, or a later request for the same series and at least the same times. */
+function covers(a: RequestedDeletion, b: RequestedDeletion): boolean {
+  if (a.id <= b.id || a.startMs > b.startMs || a.endMs < b.endMs) return a.id === b.id
+  return JSON.stringify(a.matchers) === JSON.stringify(b.matchers)
+}
+
+/** Whether `a` covers `b`, and also reaches the same blocks in a bucket. */
 export function implies(a: RequestedDeletion, b: RequestedDeletion): boolean {
-  if (a.id <= b.id || a.startMs > b.startMs || a.endMs < b.endMs || (b.ofAllServers && !a.ofAllServers)) return a.id === b.id
   const isSameServer = (a.isInherited !== true && b.isInherited !== true) || labelsEqual(a.owner ?? [], b.owner ?? [])
-  return isSameServer && JSON.stringify(a.matchers) === JSON.stringify(b.matchers)
+  return a.id === b.id || (isSameServer && (a.ofAllServers || !b.ofAllServers) && covers(a, b))
+}
+
+/** The deletions that a storage has not applied. Its ledger drops one when a later one covers it, even after a change of labels. */
+export function missingFrom<T extends RequestedDeletion>(ledger: readonly RequestedDeletion[], deletions: readonly T[]): T[] {
+  const ids = new Set(ledger.map(({ id }) => id))
+  return deletions.filter((deletion) => !ids.has(deletion.id) && !ledger.some((one) => covers(one, deletion)))
 }
 
 /** What a shard deletes for the record at `offset`. In a replay, the ledger also has later entries. */

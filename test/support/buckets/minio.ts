@@ -1,6 +1,8 @@
 // A real S3 server for tests, on a free port of loopback, with its data in a temporary directory.
 // MINIO=… names another program than the one on PATH.
 import { mkdirSync, writeFileSync } from 'node:fs'
+import { signRequest } from '../../../src/base/aws/sigv4.ts'
+import { hexOf, sha256 } from '../../../src/base/digests.ts'
 import { defaultHttpClientOptions, defaultTlsOptions } from '../../../src/model/http-options.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import { serverCertificate, serverKey } from '../certificates.ts'
@@ -17,6 +19,32 @@ export interface Minio {
   readonly key: string
   readonly secret: string
   close(): Promise<void>
+}
+
+/** Sends a request as the administrator, and returns the body of the response. */
+export async function administer({ endpoint, key, secret }: Minio, method: string, path: string, body = ''): Promise<string> {
+  const [url, service] = [`http://${endpoint}${path}`, path === '/' ? 'sts' : 's3']
+  const given = service === 's3' ? { 'X-Amz-Content-Sha256': hexOf(sha256(body)) } : { 'content-type': 'application/x-www-form-urlencoded' }
+  const credentials = { accessKey: key, secretKey: secret, sessionToken: '' }
+  const headers = signRequest({ method, url, headers: given, body }, { region: 'us-east-1', service }, credentials, Date.now())
+  const response = await fetch(url, { method, headers, body: body || null })
+  if (!response.ok) throw new Error(await response.text())
+  return response.text()
+}
+
+/** The settings of a bucket with credentials that have only these rights, such as `GetObject`. */
+export async function configWithRights(minio: Minio, rights: readonly string[]): Promise<object> {
+  const Statement = [{ Effect: 'Allow', Action: rights.map((right) => `s3:${right}`), Resource: ['arn:aws:s3:::*'] }]
+  const form = new URLSearchParams({
+    Action: 'AssumeRole',
+    Version: '2011-06-15',
+    Policy: JSON.stringify({ Version: '2012-10-17', Statement }),
+  })
+  const xml = await administer(minio, 'POST', '/', String(form))
+  const [access_key, secret_key, session_token] = ['AccessKeyId', 'SecretAccessKey', 'SessionToken'].map(
+    (name) => new RegExp(`<${name}>([^<]*)`).exec(xml)![1],
+  )
+  return { bucket: 'blocks', endpoint: minio.endpoint, insecure: true, access_key, secret_key, session_token }
 }
 
 /** Its bucket is called `blocks`. */

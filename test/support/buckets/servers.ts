@@ -72,9 +72,10 @@ export async function reloadLabels({ store, world, nodes }, labels) {
 }
 
 /** Runs `bucket rename`, as an operator would after a change to the present labels. */
-export async function confirmRename({ store: { bucket, labels: to }, world: { clock } }, from) {
+export async function confirmRename({ store: { bucket, labels: to }, world }, from) {
+  const { clock } = world
   const catalog = await new CatalogReader(withPatches(bucket), clock).read()
-  await renameServer({ bucket, catalog, ports: { clock } }, { from, to }, () => {})
+  await world.run(renameServer({ bucket, catalog, ports: { clock } }, { from, to }, () => {}))
 }
 
 /** The regular maintenance may meet one that a test has started. */

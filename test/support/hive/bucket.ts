@@ -29,6 +29,11 @@ export class HiveBucket {
   /** Called before a file is written, with the name of the node and the path. */
   onWrite = () => {}
 
+  /** Whether the credentials lack the right for a request: `read`, `create`, `overwrite` or `delete`, and a path. */
+  refuses = () => false
+  /** Of the last server that has started. */
+  metrics = null
+
   /** By storage. */
   histories = new WeakMap()
 
@@ -62,7 +67,7 @@ export class HiveBucket {
         disk,
         clock,
         logger,
-        metrics: new MetricsRegistry(),
+        metrics: (this.metrics = new MetricsRegistry()),
         entry: { inline },
         listEveryMs: this.everyMs,
         uploadEveryMs: this.everyMs,
@@ -85,7 +90,11 @@ export class HiveBucket {
       (_, name) =>
       (path, ...more) => {
         if (!path.startsWith(place)) return machine.disk[name](path, ...more)
-        if (name === 'open' && more[0] !== 'read') this.onWrite(node, path)
+        const isWrite = name === 'open' && more[0] !== 'read'
+        const key = path.replace('.promhive-draft', '')
+        const right = isWrite ? (this.disk.exists(key) ? 'overwrite' : 'create') : { open: 'read', read: 'read', remove: 'delete' }[name]
+        if (right && this.refuses(right, key)) throw new PromhiveError('CONFIG_INVALID', `cannot ${right} ${key}: access is denied`)
+        if (isWrite) this.onWrite(node, path)
         return bucket()[name](path, ...more)
       }
     return new Proxy({}, { get: member })

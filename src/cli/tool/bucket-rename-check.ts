@@ -1,11 +1,11 @@
 // Checks the arguments of `bucket rename` against the bucket. A wrong rename takes blocks from their server: its queries then count samples
-// twice, and its deletions miss them. Servers record each change of their labels (renames.ts), so the bucket usually knows what is meant.
+// twice, and its deletions miss them. Servers record each change of their labels, so the bucket usually knows what is meant.
 import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../model/labels.ts'
-import { interned } from '../blocks/description.ts'
-import type { Catalog } from '../catalog.ts'
-import { familyOf, holdersOf } from './claims.ts'
-import { lineageOf, unlinkedRelatives } from './lineage.ts'
-import { renameCommand, type Rename } from './renames.ts'
+import { interned } from '../../history/blocks/description.ts'
+import type { Catalog } from '../../history/catalog.ts'
+import { familyOf, holdersOf } from '../../history/identity/claims.ts'
+import { lineageOf, unlinkedRelatives } from '../../history/identity/lineage.ts'
+import { renameCommand, type Rename } from '../../history/identity/renames.ts'
 
 type Change = Pick<Rename, 'from' | 'to'>
 

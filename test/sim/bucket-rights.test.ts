@@ -1,0 +1,155 @@
+// Buckets that refuse some requests or are down, and servers that follow another one under its labels.
+import { describe, expect, it } from 'vitest'
+import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
+import { HiveBucket } from '../support/hive/bucket.ts'
+import { hour } from '../support/buckets/history.ts'
+import { newStore, Scraped, together } from '../support/buckets/scraped.ts'
+import { reloadLabels } from '../support/buckets/servers.ts'
+
+const [eu, us] = [{ cluster: 'eu' }, { cluster: 'us' }]
+const start = (store = newStore()) => Scraped.server(store, { retentionMs: 4 * hour, maxBlockMs: 2 * hour })
+const refusing = (refuses, flags = []) => Object.assign(newStore(flags), { refuses })
+const createOnly = (right) => right === 'overwrite' || right === 'delete'
+
+async function failingTasks(server) {
+  const { samples } = (await server.run(server.store.metrics.gather())).find(({ name }) => name === 'promhive_history_task_failing')
+  return samples.flatMap(({ labels, value }) => (value === 1 ? [labels[1]] : []))
+}
+
+async function expectUploads(server) {
+  const { blocks } = await server.catalog()
+  const own = blocks.filter(({ labels }) => labels[1] === server.store.labels.cluster)
+  expect(own.at(-1)?.maxTime).toBeGreaterThan(server.nowMs - 5 * hour)
+}
+
+describe('uploads, expiry and compaction continue', () => {
+  it.each([
+    ['without overwrites', createOnly, ['claim', 'cleanup']],
+    ['without deletes', (right) => right === 'delete', ['cleanup']],
+    ['if claims cannot be read', (right, path) => right === 'read' && path.includes('/claims/'), ['claim', 'cleanup']],
+    ['if claims cannot be written', (right, path) => right !== 'read' && path.includes('/claims/'), ['claim', 'cleanup']],
+  ])('%s', async (_, refuses, failing) => {
+    const server = await start(refusing(refuses, ['--delete-delay=1h']))
+    await server.scrape(2)
+    await server.system.crash()
+    await server.scrape(10)
+    await expectUploads(server)
+    expect([await server.count(), await failingTasks(server)]).toEqual([[server.written], failing])
+    expect(await server.localCount('a')).toBeLessThan(server.written / 2)
+    const { blocks, entries } = await server.catalog()
+    expect(blocks.filter(({ sources }) => sources.length > 1)).toHaveLength(2)
+    expect(entries.some(({ markedForDeletionMs }) => markedForDeletionMs !== null)).toBe(!failing.includes('claim'))
+    server.store.refuses = () => false
+    await server.scrape(1)
+    expect([await failingTasks(server), await server.problems()]).toEqual([[], []])
+  })
+})
+
+describe('a bucket that replaces no object gets blocks', () => {
+  const events = {
+    'a lost disk': (server) => server.system.restore([]),
+    'a change of labels': (server) => reloadLabels(server.system, us),
+    async 'a deletion that it cannot get'(server) {
+      await expect(server.delete('b')).rejects.toThrow('until it can renew its claim')
+      await server.scrape(0.25)
+      expect(await failingTasks(server)).toEqual(['deletion', 'claim'])
+    },
+    async 'an interrupted upload'(server) {
+      server.store.refuses = (right, path) => createOnly(right) || (right === 'create' && path.endsWith('/index'))
+      await server.scrape(2)
+      expect([(await server.catalog()).partial.length, await failingTasks(server)]).toEqual([1, ['upload', 'claim']])
+      server.store.refuses = createOnly
+    },
+  }
+  it.each(Object.keys(events))('after %s', async (event) => {
+    const server = await start(refusing(createOnly))
+    await server.scrape(1)
+    await events[event](server)
+    await server.scrape(3)
+    await expectUploads(server)
+  })
+})
+
+it('an idle server writes nothing, but shows a tool that it is running', async () => {
+  const server = await start(new HiveBucket([], 5 * 60_000))
+  const written = []
+  server.store.onWrite = (_, path) => written.push(path)
+  await server.system.world.clock.advance(24 * hour)
+  expect(written).toEqual([])
+  await expect(server.runTool(releaseLabels, { label: eu })).rejects.toThrow('was running at')
+})
+
+it('a server with an empty disk starts while its bucket is down', async () => {
+  const server = await start(Object.assign(newStore(), { isAway: true }))
+  await server.scrape(1)
+  expect(await server.countOf('a[45m]')).toEqual([1])
+  server.store.isAway = false
+  await server.scrape(2)
+  await expectUploads(server)
+})
+
+it.each(['is up', 'is down'])('a deletion on a trial spares the blocks of a Prometheus that starts while the bucket %s', async (state) => {
+  const [real, trial] = [await start(), await start()]
+  await together([real, trial], 1)
+  const blocks = (await real.system.snapshot()).filter(([path]) => !path.includes('/origin/'))
+  await trial.delete('b')
+  await trial.system.stop()
+  trial.store.isAway = state === 'is down'
+  await trial.system.restore(blocks)
+  await trial.system.crash()
+  trial.store.isAway = false
+  await trial.scrape(1)
+  await trial.system.crash()
+  await trial.scrape(5)
+  expect(await trial.localCount('b')).toBeLessThanOrEqual(trial.written - 4)
+  expect([await trial.count('b'), await trial.problems()]).toEqual([[trial.written], []])
+  expect(trial.system.log.join()).toContain('send delete_series again')
+})
+
+it('a restore does not repeat a deletion that a later one under other labels covers', async () => {
+  const server = await start()
+  await server.scrape(1)
+  await server.delete('b')
+  await reloadLabels(server.system, us)
+  await server.scrape(0.25)
+  await server.delete('b')
+  await server.append(server.startMs + 1)
+  await reloadLabels(server.system, { cluster: 'asia' })
+  await server.system.restore(await server.system.snapshot())
+  await server.scrape(0.5)
+  expect(await server.localCount('b')).toBe(3)
+})
+
+it("with the pod's name as replica label, later pods hide deleted samples, but not those that were written again", async () => {
+  const server = await start(newStore().sharedWith({ ...eu, pod: 'a' }, ['--query.replica-label=pod']))
+  const nextPod = async (pod) => {
+    await server.system.stop()
+    server.store.labels = { ...eu, pod }
+    await server.system.restore([])
+  }
+  const early = (name) => server.countOf(`${name}[30d] @ ${server.startMs / 1000 + 3000}`)
+  await server.scrape(3)
+  await nextPod('b')
+  await server.delete('b')
+  await nextPod('c')
+  expect([await early('a'), await early('b')]).toEqual([[2], [0]])
+  await server.append(server.startMs)
+  await server.scrape(2)
+  await nextPod('d')
+  expect(await early('b')).toEqual([1])
+})
+
+it('labels that a running server has given up can be released for a new one', async () => {
+  const first = await start(new HiveBucket([], 5 * 60_000))
+  await first.scrape(2)
+  await reloadLabels(first.system, us)
+  const second = await new Scraped(first.system.on(first.store.sharedWith(eu))).startOn([])
+  await together([first, second], 0.25)
+  expect(await second.problems()).toEqual([expect.stringContaining('bucket release')])
+  expect(await first.runTool(releaseLabels, { label: eu })).toContain('keeps running')
+  await together([first, second], 0.25)
+  await second.delete('b')
+  await together([first, second], 3)
+  for (const server of [first, second]) await expectUploads(server)
+  expect([await first.ruleCount('b'), await first.problems(), await second.problems()]).toEqual([[first.written], [], []])
+})
