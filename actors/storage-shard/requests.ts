@@ -253,7 +253,10 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
         maxTime < (request?.idleBeforeMs ?? -Infinity) && (asked === null || asked[id] === 1)
       const uncut = [...shards.values()].filter(isIdle).flatMap(uncutSamples)
       const ledger = request?.withLedger === true && { ledger: state.manifests.ledger(asked) }
-      return { body: { ...status(state), ...(asked !== null && sizeOf(head, asked)), ...ledger, uncut } }
+      const { shard: id = -1, offset = 0 } = request?.since ?? {}
+      const shard = asked === null || asked[id] === 1 ? shards.get(id) : undefined
+      const since = shard && { since: { oldestMs: shard.oldestSince(offset), ledger: shard.ledger() } }
+      return { body: { ...status(state), ...(asked !== null && sizeOf(head, asked)), ...ledger, ...since, uncut } }
     },
     cardinality: count,
     scopedCardinality: count,

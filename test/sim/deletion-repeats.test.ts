@@ -42,7 +42,9 @@ async function outcome(steps: string, { shards, isLate, hasBucket }) {
   await hive.wait(20)
   for (const step of steps.split(', ')) await actions[step]()
   await hive.wait(90)
-  return (await hive.readReplicas()).flatMap(({ missing, wrong }) => [missing, wrong])
+  const replicas = await hive.readReplicas()
+  if (replicas.some(({ wrong }) => wrong > 0)) expect(world.log.join()).toContain('unless you send delete_series again')
+  return replicas.flatMap(({ missing, wrong }) => [missing, wrong])
 }
 
 /** Unlike `StoredHive.write`, this counts on samples that are only spooled so far. */
@@ -70,13 +72,13 @@ describe.each([inOrder, late])('with %j', (options) => {
   })
 })
 
-// The new log continues from a replica that lacks the deletion, and gets the samples before the repeat. If they were written before the
-// loss, the returning replica hands them over again, but the head rejects the newest timestamp of a series even after its deletion.
+// The new log continues from a replica that lacks the deletion, and gets the samples before the repeat. The repeat ends before them, so
+// after late samples it also spares the deleted ones of the following window.
 it.each([
-  ['stop ahead, lose the log, start behind, write, wait, start ahead', inOrder, 3],
-  ['stop ahead, lose the log, start behind, write, wait, start ahead', late, 3],
-  ['write, stop ahead, lose the log, start behind, wait, start ahead', inOrder, 1],
-  ['write, stop ahead, lose the log, start behind, wait, start ahead', late, 0],
-])('known limit: a repeat may delete later samples, but no deleted one returns: %s, with %j', async (steps, options, missing) => {
-  expect(await outcome(steps, options)).toEqual([missing, 0, missing, 0])
+  ['stop ahead, lose the log, start behind, write, wait, start ahead', inOrder, 0],
+  ['stop ahead, lose the log, start behind, write, wait, start ahead', late, 24],
+  ['write, stop ahead, lose the log, start behind, wait, start ahead', inOrder, 0],
+  ['write, stop ahead, lose the log, start behind, wait, start ahead', late, 24],
+])('a repeat deletes no later sample, and warns of the deleted ones that it spares: %s, with %j', async (steps, options, spared) => {
+  expect(await outcome(steps, options)).toEqual([0, spared, 0, spared])
 })

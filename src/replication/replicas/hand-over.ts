@@ -6,6 +6,7 @@
 // deletions in the missing records are appended first, and samples that the hive has deleted in the meantime are left out. A repair's block
 // would be simpler, but remote write reads only the log.
 import { PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../model/appender.ts'
 import { labelsKey } from '../../model/labels.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -13,15 +14,21 @@ import { operations, type SeriesColumns, type SeriesHolders } from '../../storag
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { retryMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
-import { implies, readLedgers, reapplying, repeatOf, requestsOf } from '../../storage/shared/ledger.ts'
+import { implies, readLedgers, reapplying, requestsOf } from '../../storage/shared/ledger.ts'
 import { seriesTest, type DeletedTimes } from '../../history/deletions.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { overlaps } from '../../storage/shared/losses.ts'
-import { descendsFrom } from './lost-deletions.ts'
+import { descendsFrom, sparingLaterSamples } from './lost-deletions.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 
-export type HandOverDependencies = Readonly<{ workers: StorageWorkers; holders: SeriesHolders; appender: LogAppender; clock: Clock }>
+export type HandOverDependencies = Readonly<{
+  workers: StorageWorkers
+  holders: SeriesHolders
+  appender: LogAppender
+  clock: Clock
+  logger: Logger
+}>
 
 /** The length of the time range that one request reads. Limits memory, because a request reads all series of the shard. */
 const spanMs = 60_000
@@ -36,7 +43,7 @@ export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: numbe
  * Resolves when all are durable. Retries failed appends, and stops early once `isWanted` returns false.
  */
 export async function handOver(
-  { workers, holders, appender, clock }: HandOverDependencies,
+  { workers, holders, appender, clock, logger }: HandOverDependencies,
   shard: ShardId,
   offset: Offset,
   isWanted: () => boolean,
@@ -44,7 +51,9 @@ export async function handOver(
   const span = await workers.requestOwner(shard, operations.since, { shard, offset })
   const own = (await workers.requestAbout([shard], operations.status, { withLedger: true })).flatMap(({ ledger = [] }) => ledger)
   const isMeant = descendsFrom(shard, workers)
-  for (const entry of own) if (entry.offset > offset && entry.request !== undefined) await appender.appendDeletion(repeatOf(entry), isMeant)
+  for (const entry of own)
+    if (entry.offset > offset && entry.request !== undefined)
+      await appender.appendDeletion(await sparingLaterSamples(entry, { shard, offset }, { holders, logger }), isMeant)
   const applied = requestsOf(own.filter((entry) => entry.offset < Infinity))
   const handles = new Map<string, SeriesHandle>()
   let samples = 0

@@ -3,15 +3,24 @@
 // applied.
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import type { ShardId } from '../../model/ids.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
+import { Gaps } from '../../storage/shared/gaps.ts'
+import type { Offset, ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { readLedgers, repeatOf } from '../../storage/shared/ledger.ts'
+import { missingFrom, readLedgers, recordOnly, repeatOf, requestsOf } from '../../storage/shared/ledger.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 
-export type LostDeletionsDependencies = Readonly<{ workers: StorageWorkers; holders: SeriesHolders; appender: LogAppender; clock: Clock }>
+export type LostDeletionsDependencies = Readonly<{
+  workers: StorageWorkers
+  holders: SeriesHolders
+  appender: LogAppender
+  clock: Clock
+  logger: Logger
+}>
 
 /** The other shards are recovering too, so their ledgers are read several times. */
 const waitsMs = [2_000, 10_000, 60_000, 600_000]
@@ -21,8 +30,13 @@ const waitsMs = [2_000, 10_000, 60_000, 600_000]
  */
 const spooledMsMax = 3_600_000
 
-/** To be called when this node's replica begins to follow a new log. */
-export async function repeatLostDeletions(deps: LostDeletionsDependencies, shard: ShardId, isWanted: () => boolean): Promise<void> {
+/** To be called when this node's replica begins to follow a new log, at the offset `first`. */
+export async function repeatLostDeletions(
+  deps: LostDeletionsDependencies,
+  shard: ShardId,
+  first: Offset,
+  isWanted: () => boolean,
+): Promise<void> {
   const { workers, holders, appender, clock } = deps
   const [nowMs, isMeant, repeated] = [clock.nowMs(), descendsFrom(shard, workers), new Set<string>()]
   const { toMs: newestMs } = await workers.requestOwner(shard, operations.since, { shard, offset: 0 })
@@ -34,13 +48,35 @@ export async function repeatLostDeletions(deps: LostDeletionsDependencies, shard
       for (const entry of await readLedgers(holders)) {
         const id = entry.request?.id
         if (id === undefined || repeated.has(id) || !mayBeLost(ulidTimeMs(id))) continue
-        await appender.appendDeletion(repeatOf(entry), isMeant)
+        await appender.appendDeletion(await sparingLaterSamples(entry, { shard, offset: first - 1 }, deps), isMeant)
         repeated.add(id)
       }
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
     }
   }
+}
+
+/**
+ * The repeat of a lost deletion. Samples that the shard has got since the loss may have been written after the deletion. A shard knows only
+ * how old they are at most (src/storage/worker/arrivals.ts), so the repeat ends there, and the operator decides about the rest.
+ */
+export async function sparingLaterSamples(
+  deletion: BatchDeletion,
+  since: Readonly<{ shard: ShardId; offset: Offset }>,
+  { holders, logger }: Pick<LostDeletionsDependencies, 'holders' | 'logger'>,
+): Promise<BatchDeletion> {
+  const repeat = repeatOf(deletion)
+  const statuses = await holders.requestAll(operations.status, { since }, undefined, new Gaps({ startMs: -Infinity }))
+  const { oldestMs = Infinity, ledger = [] } = statuses.find((status) => status.since !== undefined)?.since ?? {}
+  const [missing] = missingFrom(requestsOf(ledger), requestsOf([deletion]))
+  if (missing === undefined || oldestMs > repeat.endMs) return repeat
+  const selector = missing.matchers.map(({ name, kind, value }) => `${name}${kind}${JSON.stringify(value)}`).join(',')
+  logger.warn(
+    { shard: since.shard, match: `{${selector}}`, start: Math.max(oldestMs, missing.startMs) / 1000, end: repeat.endMs / 1000 },
+    'A deletion was lost with a log, and samples of its time were written since: they are kept unless you send delete_series again',
+  )
+  return oldestMs > missing.startMs ? { ...repeat, endMs: oldestMs - 1 } : recordOnly(missing)
 }
 
 /** Selects the shards that have the series of this node's replica, also after further splits. */

@@ -86,7 +86,7 @@ export type MemberParts = Readonly<{
   splitter: ShardSplitter
   fenced: Promise<Fence>
   /** To be called when a replica begins to follow a log that replaces a lost one. */
-  onLogReplaced(shard: ShardId): void
+  onLogReplaced(shard: ShardId, first: Offset): void
   /** Descriptions of what this node still has to do for its replicas; empty if there is nothing. */
   unsettled(): string[]
   stop(): void
@@ -137,8 +137,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     repair,
     splitter,
     fenced: fencedExit({ ...deps, origin: () => originOf(deps, workers) }),
-    onLogReplaced(shard) {
-      repeatLostDeletions({ ...deps, holders }, shard, () => !isStopped).catch((thrown: unknown) =>
+    onLogReplaced(shard, first) {
+      repeatLostDeletions({ ...deps, holders }, shard, first, () => !isStopped).catch((thrown: unknown) =>
         logger.warn({ shard, err: String(thrown) }, 'Cannot look for deletions that were lost with a log'),
       )
     },

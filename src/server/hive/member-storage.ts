@@ -126,7 +126,7 @@ export class MemberStorage implements HivePart {
   async #begins(shard: ShardId, first: Offset): Promise<void> {
     const { membership, clock } = this.#deps
     if (membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined) while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
-    else void this.#opened.promise.then((parts) => parts.onLogReplaced(shard))
+    else void this.#opened.promise.then((parts) => parts.onLogReplaced(shard, first))
     await this.#remoteWrite?.begins(shard, first)
   }
 

@@ -134,7 +134,10 @@ export const operations = {
   chunks: operation<ChunksRequest, readonly SeriesChunks[]>('chunks'),
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
   /** A shard is idle if its newest sample is before `idleBeforeMs`. */
-  status: operation<Readonly<{ idleBeforeMs?: number; withLedger?: boolean }> | null, WorkerStatus>('status'),
+  status: operation<
+    Readonly<{ idleBeforeMs?: number; withLedger?: boolean; since?: Readonly<{ shard: number; offset: number }> }> | null,
+    WorkerStatus
+  >('status'),
   cardinality: operation<CardinalityRequest, HeadCardinality>('cardinality'),
   /** Like `cardinality`, with a scope. It has its own name so that older versions fail the request instead of ignoring the scope. */
   scopedCardinality: operation<CardinalityRequest, HeadCardinality>('scopedCardinality'),

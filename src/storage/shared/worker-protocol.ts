@@ -27,6 +27,8 @@ export type WorkerSetup = Readonly<{
   shardsTotal: number
   /** The identity of the node's hive. */
   hive?: string | undefined
+  /** Part of the names of the blocks that are cut from heads. */
+  salt?: string | undefined
   samplesPerChunk: number
   chunkRangeMs: number
   /** Whether full chunks are discarded. Set in agent mode, which only forwards samples. */
@@ -200,6 +202,8 @@ export type WorkerStatus = Readonly<{
   uncut?: readonly UncutSamples[]
   /** On request. Releases before 0.4 do not send it. */
   ledger?: readonly LedgerEntry[]
+  /** On request, for one shard: no sample since an offset is older than `oldestMs`. Releases before 0.6 do not send it. */
+  since?: Readonly<{ oldestMs: number; ledger: readonly LedgerEntry[] }>
   applied: readonly Readonly<{ shard: number; applied: number }>[]
   /** The number of damaged files without a metric of their own. */
   filesDamaged: number

@@ -11,7 +11,7 @@ const [nowMs, hourMs] = [1.7e12, 3_600_000]
 /** Returns when a deletion that was requested at `requestedMs` is repeated. `newestMs` is the time of the replica's newest sample. */
 async function repeats({ requestedMs = nowMs, newestMs = nowMs, wantedMs = Infinity, failure = null }) {
   const clock = simulatedClock(nowMs, afterPromises)
-  const ledger = [{ endMs: 5 }, { endMs: 5, request: { id: ulidFrom(requestedMs, 'a'), endMs: 5 } }]
+  const ledger = [{ endMs: 5 }, { endMs: 5, matchers: [], request: { id: ulidFrom(requestedMs, 'a'), endMs: 5 } }]
   const timesMs = []
   const appendDeletion = async ({ isRepeat }) => {
     if (failure !== null && clock.monotonicMs() < 5_000) throw failure
@@ -19,7 +19,7 @@ async function repeats({ requestedMs = nowMs, newestMs = nowMs, wantedMs = Infin
   }
   const workers = { modulusOf: () => 2, requestOwner: async () => ({ toMs: newestMs }) }
   const deps = { workers, holders: { requestAll: async () => [{ ledger }] }, appender: { appendDeletion }, clock }
-  await Promise.all([repeatLostDeletions(deps, 0, () => clock.monotonicMs() < wantedMs), clock.advance(hourMs)])
+  await Promise.all([repeatLostDeletions(deps, 0, 1, () => clock.monotonicMs() < wantedMs), clock.advance(hourMs)])
   return timesMs
 }
 
