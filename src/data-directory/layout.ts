@@ -17,6 +17,8 @@ const layoutShape = object({
   needs: withDefault(text, ''),
   /** The hive whose identity all blocks of the shards have. A single server and older releases drop it when they write the file. */
   hive: withDefault<string | undefined>(text, undefined),
+  /** Random. It makes the names of blocks differ from those of other servers, which a Thanos sidecar needs. Releases before 0.6 drop it. */
+  salt: withDefault<string | undefined>(text, undefined),
 })
 export type Layout = ReturnType<typeof layoutShape>
 const format: StateFormat<Layout> = {
@@ -25,7 +27,7 @@ const format: StateFormat<Layout> = {
   checked: ({ version, shards, generation, clean }) => JSON.stringify([version, shards, generation, clean]),
   mayLackCheck: () => true,
 }
-const newLayout = { version: 1, generation: 1, needs: '', hive: undefined } as const
+const newLayout = { version: 1, generation: 1, needs: '', hive: undefined, salt: undefined } as const
 
 /** The number of shards in a data directory; null if it is new or its layout is damaged. */
 export function shardsOf(disk: Disk, dataDirectory: string): number | null {

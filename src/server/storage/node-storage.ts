@@ -11,6 +11,7 @@ import type { Loaded } from '../prometheus/configuration.ts'
 import type { Settings } from '../prometheus/settings.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
 import type { HivePart } from './hive-part.ts'
+import { signOfSidecar } from './sidecar.ts'
 import { openStorage, type Storage } from './storage.ts'
 import type { StorageOptions, StorageSettings } from './storage-options.ts'
 import { collectGarbage } from '../../ports/node/collect-garbage.ts'
@@ -46,10 +47,13 @@ export function openNodeStorage(
   if (hive !== undefined && logCompression(settings) !== 'none')
     logger.info({ flag: 'storage.tsdb.wal-compression', why: 'the log of a hive lies on its NATS servers' }, 'This flag has no effect here')
   if (!isAgent) warnOfDataBelow(dataDirectory, logger)
+  const sidecarSign = signOfSidecar(settings, nodeDisk())
+  const hasOneShard = isAgent || (sidecarSign !== undefined && !settings.given.has('storage.shards'))
   const storage = openStorage(
     {
       dataDirectory,
-      shards: hive?.shards ?? (isAgent ? 1 : flags['storage.shards']),
+      shards: hive?.shards ?? (hasOneShard ? 1 : flags['storage.shards']),
+      sidecarSign,
       workers: isAgent ? 1 : workers,
       scaling,
       samplesPerChunk: flags['storage.tsdb.samples-per-chunk'],

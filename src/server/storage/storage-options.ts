@@ -8,6 +8,8 @@ export type StorageOptions = Readonly<{
   dataDirectory: string
   /** The number of shards for a new directory; an existing one keeps its number. */
   shards: number
+  /** Why a Thanos sidecar seems to upload the blocks of the data directory; missing if nothing suggests that. */
+  sidecarSign?: string | undefined
   /** The number of storage workers; with `scaling`, the most. */
   workers: number
   /** Set if the number of workers follows the load. For fault tests, `cycleMs` makes it change at this interval instead. */

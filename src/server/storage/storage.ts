@@ -11,7 +11,8 @@ import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Compute, WorkerPort } from '../../ports/compute.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
-import type { Random } from '../../ports/random.ts'
+import { reportSidecar } from './sidecar.ts'
+import { randomId, type Random } from '../../ports/random.ts'
 import { sweepBlockFiles, sweepUnfinished } from '../../tsdb/block/directory.ts'
 import { segmentName } from '../../../cluster/embedded/log-format.ts'
 import { openEmbeddedLog, type EmbeddedLog, type LogFiles } from '../../../cluster/embedded/log.ts'
@@ -256,15 +257,19 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
 
 /** Reads the layout, and notes that a run has begun: it says `clean` again when the storage is closed in order. */
 function beginLayout(
-  { dataDirectory, shards, replicaTags }: StorageOptions,
-  { disk, clock, logger, hive }: StorageDependencies,
+  { dataDirectory, shards, replicaTags, sidecarSign }: StorageOptions,
+  { disk, clock, random, logger, hive }: StorageDependencies,
 ): ReturnType<typeof openLayout> {
   const own = `${dataDirectory}/promhive`
   refuseNewerFormats(disk, own)
-  if (!disk.exists(`${own}/layout.json`)) takeOrigin(disk, dataDirectory, dataDirectory)
+  const isNew = !disk.exists(`${own}/layout.json`)
+  if (isNew) takeOrigin(disk, dataDirectory, dataDirectory)
   noteStart({ disk, dataDirectory }, clock.nowMs(), logger)
   const found = openLayout(disk, own, shards, logger, hive !== undefined)
-  const known = { ...found.layout, hive: hive?.id }
+  // A replay finds its blocks by their names, so only a new directory can get a salt
+  const needsSalt = sidecarSign !== undefined && isNew && !found.damaged && shards === 1
+  const known = { ...found.layout, hive: hive?.id, salt: hive !== undefined ? undefined : needsSalt ? randomId(random) : found.layout.salt }
+  if (sidecarSign !== undefined) reportSidecar(sidecarSign, known, logger)
   const layout = replicaTags === true ? { ...known, version: layoutVersion } : known
   if (hive !== undefined && layout.shards !== shards)
     throw new PromhiveError('CONFIG_INVALID', `cannot open ${dataDirectory}: it has ${layout.shards} shards, and the hive has ${shards}`)
@@ -335,6 +340,7 @@ function newWorkers(
       dataDirectory: options.dataDirectory,
       shardsTotal: layout.shards,
       hive: layout.hive,
+      salt: layout.salt,
       samplesPerChunk: options.samplesPerChunk,
       chunkRangeMs: options.chunkRangeMs,
       forgetsChunks: options.forgetsChunks ?? false,

@@ -48,6 +48,7 @@ export type BlockCutDependencies = Readonly<{
   metrics: BlockMetrics
   segmentBytesMax: number
   hive?: string | undefined
+  salt?: string | undefined
 }>
 
 export class BlockCut {
@@ -56,12 +57,15 @@ export class BlockCut {
   readonly #metrics: BlockMetrics
   readonly #segmentBytesMax: number
   readonly #hive: string | undefined
+  /** The name of a block in this data directory, given the one that it would have on any server. */
+  readonly #salted: (ulid: string) => string
   /** Encoding of floats in new blocks. */
   floats: FloatEncoding = 'xor'
   /** Whether native histograms are written in the encodings that have room for start times. */
   histogramStarts = false
   readonly #columns = new SampleColumns()
-  constructor({ disk, clock, metrics, segmentBytesMax, hive }: BlockCutDependencies) {
+  constructor({ disk, clock, metrics, segmentBytesMax, hive, salt }: BlockCutDependencies) {
+    this.#salted = (ulid) => (salt === undefined ? ulid : derivedUlid(ulid, salt))
     this.#hive = hive
     this.#disk = disk
     this.#clock = clock
@@ -103,7 +107,7 @@ export class BlockCut {
 
   *#writeWindow(shard: Shard, start: number, { directory, chunkRangeMs, present, written, hints }: Destination): Steps {
     const end = start + chunkRangeMs
-    const ulid = blockUlid(shard.id, start, end, 'head', shard.rewoundAt)
+    const ulid = this.#salted(blockUlid(shard.id, start, end, 'head', shard.rewoundAt))
     if (!present(ulid)) {
       const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: hints() }
       const mine = yield* seriesByLabels([shard])
@@ -122,7 +126,7 @@ export class BlockCut {
    * the blocks by name and drops all `stale` series, so the blocks must also have the series that were announced again meanwhile.
    */
   *staleSeries(shard: Shard, stale: ReadonlySet<number>, offset: number, destination: Destination, kind: string): Steps {
-    const nameOf = (start: number, end: number): string => blockUlid(shard.id, start, end, kind, offset)
+    const nameOf = (start: number, end: number): string => this.#salted(blockUlid(shard.id, start, end, kind, offset))
     yield* restartedOnChange([shard], () => this.#writeStale(shard, stale, nameOf, destination))
     yield* this.#collect(shard.dropRetiring())
   }
@@ -242,7 +246,7 @@ export class BlockCut {
     for (const start of late.windowsOf(frozen, chunkRangeMs)) {
       const end = start + chunkRangeMs
       // A block from before a crash may have other samples, or a replay may have repeated a deletion in it. Compaction removes duplicates.
-      let ulid = lateBlockUlid(shard.id, start, end, applied)
+      let ulid = this.#salted(lateBlockUlid(shard.id, start, end, applied))
       while (present(ulid)) ulid = derivedUlid(ulid, '')
       const bounds = (): Bounds => ({ minTime: start, maxTime: end })
       const target: Target = { directory, ulid, bounds, hints: [blockHints.outOfOrder, ...hints()] }

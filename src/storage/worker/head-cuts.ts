@@ -60,7 +60,7 @@ export class HeadCuts {
   constructor(deps: HeadCutsDependencies) {
     const { disk, clock, metrics, setup } = deps
     this.#deps = deps
-    this.#cut = new BlockCut({ disk, clock, metrics, segmentBytesMax: setup.blockSegmentBytesMax, hive: setup.hive })
+    this.#cut = new BlockCut({ disk, clock, metrics, segmentBytesMax: setup.blockSegmentBytesMax, hive: setup.hive, salt: setup.salt })
     this.setOptions(setup.blocks)
   }
 
