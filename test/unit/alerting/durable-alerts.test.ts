@@ -56,7 +56,7 @@ it('acknowledges a posted alert only after its sync', async () => {
     return { ...file, writeSynced: (...write) => slowDisk.promise.then(() => file.writeSynced(...write)) }
   }
   const { post, durableEnds } = open(disk)
-  setImmediate(slowDisk.resolve)
+  setImmediate(() => slowDisk.resolve())
   await post(alertOf(1_000, 2_000))
   expect(durableEnds()).toEqual([2_000])
 })
