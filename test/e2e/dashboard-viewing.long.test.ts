@@ -75,7 +75,7 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
     expect(await barsOf('Stacked')).toBe('2026-03-10: 30, 20, 10; 2026-03-11: 30, 20, 11; 2026-03-12: 30, 20, 12')
     expect(await barsOf('Rows')).toBe('a: 12; b: 30; c: 20')
     expect(await barsOf('Old series')).toBe('a: 33; b: 90; c: 60')
-    expect(await tile('Horizontal').locator('[data-value] b').allTextContents()).toEqual(['71', '78', '85'])
+    await eventually(() => tile('Horizontal').locator('[data-value] b').allTextContents()).toEqual(['71', '78', '85'])
     const namesIn = (title) => tile(title).locator('[aria-pressed]').allTextContents()
     await eventually(() => namesIn('Sorted')).toEqual(['b', 'c', 'a'])
     await eventually(() => namesIn('Old sorted')).toEqual(['a', 'c', 'b'])

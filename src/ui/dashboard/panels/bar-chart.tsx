@@ -3,21 +3,26 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
 import { fitted } from '../../graphs/canvas.ts'
 import { largest } from '../../graphs/extremes.ts'
-import { TooltipCard, type Pointer } from '../../graphs/tooltip-card.tsx'
+import type { Pointer } from '../../graphs/tooltip-card.tsx'
+import { later } from '../later.tsx'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
 import { axesOfLines, pointerOf, scalesOfLines, valueAxis } from './axes.ts'
 import { barsOf, drawBars, type DrawnBar } from './bar-drawing.ts'
 import { barGroupsOf, type BarGroups } from './bar-groups.ts'
-import { Bars, uprightPxMin } from './bars.tsx'
 import { choiceOf } from './data-links.tsx'
+import { TooltipCard } from './later-tooltip.ts'
 import { isBeside, Legend, useOnlyLine } from './legend.tsx'
 import { linesOf, type Line } from './lines.ts'
 import styles from './panel-plot.module.css'
 import type { PanelProps } from './props.ts'
 import { drawThresholds } from './thresholds.ts'
 
+const Bars = later(async () => (await import('./bars.tsx')).Bars)
+
 const characterPx = 6.4
+/** The width that a shortened name needs. */
+const namePxMin = 56
 const horizontalBarsMax = 1_000
 /** Limits the values in the tooltip, and the groups in the text for screen readers. */
 const listedMax = 12
@@ -29,7 +34,7 @@ export default function BarChartPanel(props: PanelProps) {
   const groups = useMemo(() => barGroupsOf(panel, answer.items), [answer])
   const { names, items, kind } = groups
   const { orientation } = panel.options
-  const neededPx = names.length * Math.min(namePxOf(names), orientation === 'vertical' ? uprightPxMin : Infinity)
+  const neededPx = names.length * Math.min(namePxOf(names), orientation === 'vertical' ? namePxMin : Infinity)
   // An axis of times needs only some of its labels
   if (orientation !== 'horizontal' && names.length > 0 && items.length > 0 && (kind === 'times' || neededPx <= widthPx))
     return <VerticalBars {...props} groups={groups} />

@@ -12,7 +12,7 @@ import { withUnit } from '../units.ts'
 type Bar = Readonly<{ name: string; shortName?: string; value: Cell; item: Item }>
 
 /** The width that an upright bar needs for its name and value. */
-export const uprightPxMin = 56
+const uprightPxMin = 56
 
 type BarsProps = Readonly<{ bars: readonly Bar[]; count: number; linking: Linking; isUpright?: boolean }>
 
