@@ -54,7 +54,8 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
   async function zoomIntoEnd(prefix) {
     await page.locator('.u-over').waitFor()
     await page.waitForLoadState('networkidle')
-    const { x, y, width } = await page.locator('.u-over').boundingBox()
+    // A graph has no box while a refresh replaces it
+    const { x, y, width } = await until('the graph', () => page.locator('.u-over').boundingBox(), 30_000)
     await page.mouse.move(x + 0.8 * width, y + 50)
     await page.mouse.down()
     await page.mouse.move(x + width - 2, y + 50, { steps: 3 })
