@@ -37,11 +37,15 @@ export type VariableData = Readonly<{
   current: readonly string[]
   /** For `filters`: the labels that are suggested first. */
   options: readonly OptionData[]
-  /** For `filters`: the filters that always apply. */
+  /** For `filters`: the filters that narrow the suggestions. */
   fixed?: readonly string[]
+  /** For `filters` of a row or tab, which apply only to panels that list them in `sectionVariables`. */
+  isOfSection?: boolean
   /** For an interval that depends on the displayed time range: the number of parts into which it divides the range, and its minimum. */
   auto: Readonly<{ count: number; min: string }> | null
   isHidden: boolean
+  /** For `query`: where the fixed `options` stand among the results. */
+  optionsOrder?: 'before' | 'after' | 'sorted'
 }>
 export type OptionData = Readonly<{ text: string; value: string }>
 
@@ -118,14 +122,31 @@ export type FieldData = Readonly<{
   cell?: string
   /** Whether the column of a table has a filter. */
   isFilterable?: boolean
+  /** The reducers below the column of a table. */
+  footer?: readonly string[]
+  /** The figures of a legend count steps without a sample as 0. */
+  isNullZero?: boolean
+  /** A graph draws the first value as a horizontal line. */
+  isConstant?: boolean
+  /** A missing `min` or `max` is that of this field, not of all fields. */
+  hasOwnRange?: boolean
 }>
 export type OverrideData = Readonly<{
-  matcher: 'byName' | 'byNames' | 'byRegexp' | 'byType' | 'byFrameRefID' | 'byValue'
+  matcher: 'byName' | 'byNames' | 'byOtherNames' | 'byRegexp' | 'byType' | 'byFrameRefID' | 'byValue'
   /** Names, a pattern, a type, or a query's letter. */
   match: readonly string[]
   /** For `byValue`: a reducer and a comparison. */
   value: Readonly<{ reducer: string; op: string; value: number }> | null
   field: FieldData
+  /** Settings of the panel that do not apply to these fields. */
+  cleared?: readonly (keyof FieldData)[]
+}>
+
+export type ConditionData = Readonly<{
+  /** Whether the rules hide the row or panel when they are met, instead of showing it. */
+  hides: boolean
+  needsAll: boolean
+  rules: readonly Readonly<{ kind: 'equals' | 'matches' | 'rangeAtMost'; variable: string; value: string; isNegated: boolean }>[]
 }>
 
 export type TransformationData = Readonly<{ id: string; options: Readonly<Record<string, unknown>> }>
@@ -157,6 +178,10 @@ export type PanelOptions = Readonly<{
   sortBy?: Readonly<{ name: string; isDescending: boolean }>
   footer?: Readonly<{ reducer: string; fields: readonly string[] }>
   hidesHeader?: boolean
+  /** Which of several tables is shown first. */
+  tableIndex?: number
+  /** A stat also shows the change from the first to the last value, in percent. */
+  showsChange?: boolean
   content?: string
   /** `markdown`, `html` or `code`. */
   mode?: string
@@ -191,6 +216,11 @@ export type PanelData = Readonly<{
   /** Only for rows: the panels of the row, which follow it in `panels` up to the next row, are loaded when it is opened. */
   isCollapsed: boolean
   isTransparent: boolean
+  /** Only for rows of the new format: the number of rows and tabs around it, with which it is repeated and hidden. */
+  depth?: number
+  condition?: ConditionData
+  /** The names of the variables of the rows and tabs around it. */
+  sectionVariables?: readonly string[]
   /** Why the panel is drawn incompletely or not at all; '' if it is complete. */
   missing: string
   queries: readonly QueryData[]
@@ -224,6 +254,9 @@ export type AnnotationData = Readonly<{
   panels: Readonly<{ ids: readonly number[]; isExcluded: boolean }> | null
 }>
 
+/** `zone` '': that of the viewer. `weekStart` counts from Sunday, and `fiscalMonth` from January, both from 0. */
+export type CalendarData = Readonly<{ zone: string; weekStart: number; fiscalMonth: number }>
+
 export type DashboardData = Readonly<{
   uid: string
   title: string
@@ -233,6 +266,11 @@ export type DashboardData = Readonly<{
   from: string
   to: string
   refresh: string
+  calendar: CalendarData
+  /** A range that ends now ends this much earlier, such as `1m`. */
+  nowDelay: string
+  /** Settings of the whole dashboard that are not applied; '' if there are none. */
+  missing: string
   /** The configured scrape interval, for dashboards that don't give one. */
   scrapeInterval: string
   variables: readonly VariableData[]

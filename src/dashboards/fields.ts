@@ -11,6 +11,7 @@ export function fieldOf(from: Json): FieldData {
   const stacking = recordOf(custom['stacking'])
   const color = recordOf(from['color'])
   const cell = recordOf(custom['cellOptions'])
+  const footer = textsOf(recordOf(custom['footer'])['reducers'])
   return defined<FieldData>({
     unit: text(from['unit']),
     decimals: number(from['decimals']),
@@ -49,6 +50,10 @@ export function fieldOf(from: Json): FieldData {
     width: number(custom['width']),
     align: text(custom['align']),
     cell: text(cell['type']) ?? text(custom['displayMode']),
+    footer: footer.length > 0 ? footer : undefined,
+    isNullZero: from['nullValueMode'] === 'null as zero' || undefined,
+    isConstant: custom['transform'] === 'constant' || undefined,
+    hasOwnRange: from['fieldMinMax'] === true || undefined,
     isFilterable: typeof custom['filterable'] === 'boolean' ? custom['filterable'] : undefined,
   })
 }
@@ -73,7 +78,9 @@ export function mappingsOf(from: Json): readonly MappingData[] {
   if (from['type'] === 'range') return [{ ...mapping, kind: 'range', from: numberOf(options['from']), to: numberOf(options['to']) }]
   if (from['type'] === 'regex') return [{ ...mapping, kind: 'regex', match: textOf(options['pattern']) }]
   if (from['type'] === 'special') return [{ ...mapping, kind: 'special', match: textOf(options['match']) }]
+  if (typeof from['type'] === 'string' && numberOf(from['type']) === null) return []
   const text = textOf(from['text'])
+  if (from['from'] === 'null') return [{ ...mapping, kind: 'special', match: 'null', text }]
   if (numberOf(from['type']) === 2) return [{ ...mapping, kind: 'range', from: numberOf(from['from']), to: numberOf(from['to']), text }]
   const match = textOf(from['value'])
   return [{ ...mapping, ...(match === 'null' && { kind: 'special' }), match, text }]
@@ -95,28 +102,37 @@ const matchers = ['byName', 'byNames', 'byRegexp', 'byType', 'byFrameRefID', 'by
 export const unknownMatchers = (overrides: readonly Json[]): readonly string[] =>
   overrides.map((one) => textOf(recordOf(one['matcher'])['id'])).filter((id) => id !== '' && !matchers.some((known) => known === id))
 
+/** Grafana saves a click in a legend as an override that hides all other series. Applied here, nobody could bring them back. */
+export const isSavedSelection = ({ __systemRef: origin }: Json): boolean => origin === 'hideSeriesFrom'
+
+/** The properties of an override, whose ids are paths such as `custom.hideFrom.viz`, in the shape of a panel's defaults. */
+export function propertiesOf(override: Json): Json {
+  const withValue = (outer: unknown, [key, ...rest]: readonly string[], value: unknown): unknown =>
+    key === undefined ? value : { ...recordOf(outer), [key]: withValue(recordOf(outer)[key], rest, value) }
+  return recordsOf(override['properties']).reduce((all, { id, value }) => recordOf(withValue(all, textOf(id).split('.', 3), value)), {})
+}
+
+/** An override without a value for one of these removes the panel's. */
+const clearable = ['unit', 'decimals', 'min', 'max', 'displayName', 'noValue', 'mappings', 'links'] as const
+
 /** Null for an override that selects fields in an unsupported way. */
 export function overrideOf(from: Json): OverrideData | null {
   const matcher = recordOf(from['matcher'])
   const id = matchers.find((one) => one === matcher['id'])
   const options = matcher['options']
   const comparison = recordOf(options)
-  // an override that hides series after a click in the legend lists the fields that stay visible
-  if (id === undefined || comparison['mode'] === 'exclude') return null
-  const custom: Record<string, unknown> = {}
-  const plain: Record<string, unknown> = { custom }
-  for (const { id: name, value } of recordsOf(from['properties'])) {
-    const [first, second] = textOf(name).split('.')
-    if (first === 'custom' && second !== undefined) custom[second] = value
-    else if (first !== undefined) plain[first] = value
-  }
+  if (id === undefined || isSavedSelection(from)) return null
+  const properties = propertiesOf(from)
+  const field = fieldOf(properties)
+  const cleared = clearable.filter((name) => name in properties && !(name in field))
   return {
-    matcher: id,
+    matcher: id === 'byNames' && comparison['mode'] === 'exclude' ? 'byOtherNames' : id,
     match: id === 'byNames' ? textsOf(comparison['names']) : id === 'byValue' ? [] : [textOf(options)],
     value:
       id === 'byValue'
-        ? { reducer: textOf(comparison['reducer']), op: textOf(comparison['op']), value: numberOf(comparison['value']) ?? 0 }
+        ? { reducer: textOf(comparison['reducer']), op: textOf(comparison['op'], 'eq'), value: numberOf(comparison['value']) ?? 0 }
         : null,
-    field: fieldOf(plain),
+    field,
+    ...(cleared.length > 0 && { cleared }),
   }
 }

@@ -2,6 +2,7 @@
 import { appendAll } from '../base/append-all.ts'
 import { numberOf, recordOf, recordsOf, textOf, type Json } from './json.ts'
 import { withPath } from './panel-paths.ts'
+import { SectionVariables, withRenames, type Renames } from './section-variables.ts'
 
 const sorts = ['disabled', 'alphabeticalAsc', 'alphabeticalDesc', 'numericalAsc', 'numericalDesc', 'alphabeticalCaseInsensitiveAsc', 'alphabeticalCaseInsensitiveDesc', 'naturalAsc', 'naturalDesc'] // prettier-ignore
 const variableTypes: Readonly<Record<string, string>> = {
@@ -12,19 +13,32 @@ const variableTypes: Readonly<Record<string, string>> = {
   ConstantVariable: 'constant',
   DatasourceVariable: 'datasource',
   AdhocVariable: 'adhoc',
+  SwitchVariable: 'switch',
+  GroupByVariable: 'groupby',
 }
 const columns = 24
+
+/** Where a layout is. `depth` counts the rows and tabs around it. */
+type Context = Readonly<{ elements: Json; variables: SectionVariables; renames: Renames; depth: number }>
 
 /** @param spec with `elements` and `layout`. */
 export function classicForm(spec: Json): Json {
   const times = recordOf(spec['timeSettings'])
-  const elements = recordOf(spec['elements'])
-  const { panels } = arranged(recordOf(spec['layout']), elements, 0)
+  const variables = new SectionVariables(spec)
+  const { panels } = arranged(
+    recordOf(spec['layout']),
+    { elements: recordOf(spec['elements']), variables, renames: new Map(), depth: 0 },
+    0,
+  )
   return {
     ...spec,
     time: { from: times['from'], to: times['to'] },
     refresh: times['autoRefresh'],
-    templating: { list: recordsOf(spec['variables']).map(variable) },
+    timezone: times['timezone'],
+    weekStart: times['weekStart'],
+    fiscalYearStartMonth: times['fiscalYearStartMonth'],
+    timepicker: { nowDelay: times['nowDelay'] },
+    templating: { list: variables.all.map(variable) },
     annotations: { list: recordsOf(spec['annotations']).map((one) => annotation(recordOf(one['spec']))) },
     panels,
   }
@@ -36,13 +50,21 @@ function variable(whole: Json): Json {
   const query = recordOf(spec['query'])
   return {
     ...spec,
+    isOfSection: whole['isOfSection'],
     type: variableTypes[textOf(kind)] ?? '',
     // the classic format stores the type of a data source variable as its query
     query: kind === 'DatasourceVariable' ? spec['pluginId'] : 'spec' in query ? queryText(recordOf(query['spec'])) : spec['query'],
     // filter variables have no query, and name their data source themselves
-    datasource: kind === 'AdhocVariable' ? (spec['datasource'] ?? sourceOf(whole)) : sourceOf(query),
+    datasource: kind === 'AdhocVariable' ? (spec['datasource'] ?? sourceOf({ ...whole, kind: '' })) : sourceOf(query),
     sort: Math.max(0, sorts.indexOf(textOf(spec['sort']))),
     hide: { hideLabel: 1, hideVariable: 2 }[textOf(spec['hide'])] ?? 0,
+    ...(kind === 'SwitchVariable' && {
+      current: { value: spec['current'] },
+      options: [
+        { text: 'On', value: spec['enabledValue'] ?? 'true' },
+        { text: 'Off', value: spec['disabledValue'] ?? 'false' },
+      ],
+    }),
   }
 }
 
@@ -60,13 +82,34 @@ function annotation(spec: Json): Json {
   return { ...spec, ...recordOf(spec['legacyOptions']), datasource: sourceOf(query), target: recordOf(query['spec']) }
 }
 
-/** @param item of a layout, which names the panel among the elements. */
-function panel(item: Json, elements: Json, gridPos: Json): Json {
-  const name = textOf(recordOf(item['element'])['name'])
-  return withPath(classicPanel(recordOf(elements[name]), gridPos, recordOf(item['repeat'])), `elements/${name}`)
+/** How a row, tab or item of a layout is repeated, and when it is shown. */
+function repeatAndCondition(owner: Json, renames: Renames): Json {
+  const renamed = (name: unknown): unknown => renames.get(textOf(name)) ?? name
+  const { value, direction, maxPerRow } = recordOf(owner['repeat'])
+  const condition = recordOf(recordOf(owner['conditionalRendering'])['spec'])
+  const items = recordsOf(condition['items']).map(({ kind, spec }) => ({
+    kind,
+    spec: { ...recordOf(spec), variable: renamed(recordOf(spec)['variable']) },
+  }))
+  return { repeat: renamed(value), repeatDirection: direction, maxPerRow, ...(items.length > 0 && { condition: { ...condition, items } }) }
 }
 
-function classicPanel(element: Json, gridPos: Json, repeat: Json): Json {
+/** @param item of a layout, which names the panel among the elements. */
+function panel(item: Json, { elements, renames }: Context, gridPos: Json): Json {
+  const name = textOf(recordOf(item['element'])['name'])
+  const element = withRenames(recordOf(elements[name]), renames)
+  return withPath(
+    {
+      ...classicPanel(element),
+      gridPos,
+      ...(renames.size > 0 && { sectionVariables: [...renames.values()] }),
+      ...repeatAndCondition(item, renames),
+    },
+    `elements/${name}`,
+  )
+}
+
+function classicPanel(element: Json): Json {
   const spec = recordOf(element['spec'])
   const data = recordOf(recordOf(spec['data'])['spec'])
   const viz = recordOf(spec['vizConfig'])
@@ -80,10 +123,7 @@ function classicPanel(element: Json, gridPos: Json, repeat: Json): Json {
     transparent: spec['transparent'],
     type: element['kind'] === 'LibraryPanel' ? 'library-panel' : textOf(viz['group']) || viz['kind'],
     ...recordOf(viz['spec']),
-    gridPos,
-    repeat: repeat['value'],
-    repeatDirection: repeat['direction'],
-    maxPerRow: repeat['maxPerRow'],
+    libraryPanel: spec['libraryPanel'],
     ...options,
     transformations: recordsOf(data['transformations']).map((one) => ({
       id: textOf(one['group']) || one['kind'],
@@ -99,39 +139,47 @@ function classicPanel(element: Json, gridPos: Json, repeat: Json): Json {
 type Arranged = Readonly<{ panels: readonly Json[]; height: number }>
 
 /** @param top line at which the layout begins. */
-function arranged(layout: Json, elements: Json, top: number): Arranged {
+function arranged(layout: Json, context: Context, top: number): Arranged {
   const spec = recordOf(layout['spec'])
-  if (layout['kind'] === 'RowsLayout') return inRows(recordsOf(spec['rows']), elements, top)
+  if (layout['kind'] === 'RowsLayout') return inRows(recordsOf(spec['rows']), context, top)
   // tabs are shown one below the other
-  if (layout['kind'] === 'TabsLayout') return inRows(recordsOf(spec['tabs']), elements, top)
+  if (layout['kind'] === 'TabsLayout') return inRows(recordsOf(spec['tabs']), context, top)
   const items = recordsOf(spec['items'])
-  return layout['kind'] === 'AutoGridLayout' ? evenly(items, spec, elements, top) : asPlaced(items, elements, top)
+  if (layout['kind'] === 'AutoGridLayout') return evenly(items, spec, context, top)
+  if ((layout['kind'] ?? 'GridLayout') === 'GridLayout') return asPlaced(items, context, top)
+  // A panel of this unknown kind names the layout in its place
+  return { panels: [{ type: layout['kind'], gridPos: { x: 0, y: top, w: columns, h: 3 } }], height: 3 }
 }
 
-function inRows(rows: readonly Json[], elements: Json, top: number): Arranged {
+function inRows(rows: readonly Json[], context: Context, top: number): Arranged {
   let y = top
   const panels: Json[] = []
   for (const { spec: given } of rows) {
     const spec = recordOf(given)
-    const isCollapsed = spec['collapse'] === true
-    if (spec['hideHeader'] !== true) {
-      const row = { type: 'row', title: spec['title'], collapsed: isCollapsed, repeat: recordOf(spec['repeat'])['value'] }
-      panels.push({ ...row, gridPos: { x: 0, y: y++, w: columns, h: 1 } })
-    }
-    const inside = arranged(recordOf(spec['layout']), elements, y)
+    const { depth } = context
+    const renames = context.variables.add(spec, context.renames)
+    const header = spec['hideHeader'] === true ? { transparent: true } : { title: spec['title'], collapsed: spec['collapse'] === true }
+    panels.push({
+      type: 'row',
+      depth,
+      ...withRenames(header, renames),
+      ...repeatAndCondition(spec, renames),
+      gridPos: { x: 0, y: y++, w: columns, h: 1 },
+    })
+    const inside = arranged(recordOf(spec['layout']), { ...context, renames, depth: depth + 1 }, y)
     appendAll(panels, inside.panels)
     y += inside.height
   }
   return { panels, height: y - top }
 }
 
-function asPlaced(items: readonly Json[], elements: Json, top: number): Arranged {
+function asPlaced(items: readonly Json[], context: Context, top: number): Arranged {
   let height = 0
   const panels = items.flatMap(({ kind, spec: given }): readonly Json[] => {
     const spec = recordOf(given)
     const y = numberOf(spec['y']) ?? 0
     if (kind === 'GridLayoutRow') {
-      const inside = asPlaced(recordsOf(spec['elements']), elements, top + y + 1)
+      const inside = asPlaced(recordsOf(spec['elements']), context, top + y + 1)
       height = Math.max(height, y + 1 + inside.height)
       const gridPos = { x: 0, y: top + y, w: columns, h: 1 }
       return [
@@ -141,19 +189,19 @@ function asPlaced(items: readonly Json[], elements: Json, top: number): Arranged
     }
     const gridPos = { x: spec['x'], y: top + y, w: spec['width'], h: spec['height'] }
     height = Math.max(height, y + (numberOf(spec['height']) ?? 0))
-    return [panel(spec, elements, gridPos)]
+    return [panel(spec, context, gridPos)]
   })
   return { panels, height }
 }
 
 /** Places panels of equal size, as many side by side as the layout allows. */
-function evenly(items: readonly Json[], spec: Json, elements: Json, top: number): Arranged {
+function evenly(items: readonly Json[], spec: Json, context: Context, top: number): Arranged {
   const perRow = Math.max(1, Math.min(items.length, numberOf(spec['maxColumnCount']) ?? 3, columns))
   const w = Math.floor(columns / perRow)
-  const h = { short: 5, tall: 14 }[textOf(spec['rowHeightMode'])] ?? 9
+  const h = { short: 5, tall: 14, custom: Math.ceil((numberOf(spec['rowHeight']) ?? 320) / 38) }[textOf(spec['rowHeightMode'])] ?? 9
   const panels = items.map(({ spec: item }, i) => {
     const gridPos = { x: (i % perRow) * w, y: top + Math.floor(i / perRow) * h, w, h }
-    return panel(recordOf(item), elements, gridPos)
+    return panel(recordOf(item), context, gridPos)
   })
   return { panels, height: Math.ceil(items.length / perRow) * h }
 }

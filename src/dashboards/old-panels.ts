@@ -7,7 +7,11 @@ export function migratedPanel(panel: Json): Json {
   const isNew = 'fieldConfig' in panel
   if (type === 'graph') return graph(panel)
   if (type === 'singlestat' || type === 'grafana-singlestat-panel') return singleStat(panel)
-  if ((type === 'table' || type === 'table-old') && !isNew && 'styles' in panel) return table(panel)
+  const options = recordOf(panel['options'])
+  // Grafana 7 added an empty `fieldConfig` to old tables
+  const hasOnlyStyles = !isNew || (!('showHeader' in options) && recordsOf(recordOf(panel['fieldConfig'])['overrides']).length === 0)
+  if ((type === 'table' || type === 'table-old') && 'styles' in panel && hasOnlyStyles) return table(panel)
+  if ('fieldOptions' in options && !('reduceOptions' in options)) return withFieldConfig(panel, options)
   if (type === 'heatmap' && (!isNew || 'dataFormat' in panel) && !('calculate' in recordOf(panel['options']))) return heatMap(panel)
   if (type === 'grafana-piechart-panel') return pie(panel)
   if (type === 'grafana-polystat-panel') return polygons(panel)
@@ -26,7 +30,7 @@ const reducers: Readonly<Record<string, string>> = {
   range: 'range',
   name: 'lastNotNull',
 }
-const reducerOf = (name: unknown, otherwise: string): string => reducers[textOf(name)] ?? otherwise
+const reducerOf = (name: unknown, otherwise: string): string => reducers[textOf(name)] ?? (textOf(name) || otherwise)
 
 const override = (id: string, options: unknown, properties: Json): Json => ({
   matcher: { id, options },
@@ -65,6 +69,18 @@ function polygons(panel: Json): Json {
 
 const legendHeadings = new Map(Object.entries({ min: 'Min', max: 'Max', avg: 'Mean', current: 'Last *', total: 'Total' }))
 
+/** Grafana 6 kept the reducer, unit and thresholds of stats and gauges in `fieldOptions`. */
+function withFieldConfig(panel: Json, options: Json): Json {
+  const { calcs, values, limit, defaults, overrides, ...oldest } = recordOf(options['fieldOptions'])
+  const { thresholds, title, ...rest }: Json = { thresholds: oldest['thresholds'], mappings: oldest['mappings'], ...recordOf(defaults) }
+  const steps = Array.isArray(thresholds) ? { mode: 'absolute', steps: thresholds } : thresholds
+  return {
+    fieldConfig: { defaults: { ...rest, displayName: title, thresholds: steps }, overrides },
+    ...panel,
+    options: { ...options, reduceOptions: { calcs, values, limit } },
+  }
+}
+
 function graph(panel: Json): Json {
   const [left = {}, right = {}] = recordsOf(panel['yaxes'])
   const legend = recordOf(panel['legend'])
@@ -74,6 +90,11 @@ function graph(panel: Json): Json {
   }
   for (const series of recordsOf(panel['seriesOverrides']))
     overrides.push(byAlias(textOf(series['alias']), seriesProperties(series, right)))
+  for (const [option, reducer] of Object.entries({ hideZero: 'allIsZero', hideEmpty: 'allIsNull' }))
+    if (legend[option] === true)
+      overrides.push(
+        override('byValue', { reducer, op: 'gte', value: 0 }, { 'custom.hideFrom': { legend: true, tooltip: true, viz: false } }),
+      )
   const mode = textOf(recordOf(panel['xaxis'])['mode'])
   const thresholds = recordsOf(panel['thresholds']).filter((one) => numberOf(one['value']) !== null)
   const custom = {
@@ -95,10 +116,11 @@ function graph(panel: Json): Json {
         min: left['min'],
         max: left['max'],
         custom,
+        ...(panel['nullPointMode'] === 'null as zero' && { nullValueMode: 'null as zero' }),
         links: recordOf(panel['options'])['dataLinks'] ?? recordOf(recordOf(panel['fieldConfig'])['defaults'])['links'],
         ...(thresholds.length > 0 && { thresholds: { mode: 'absolute', steps: thresholdSteps(thresholds) } }),
       },
-      overrides,
+      overrides: [...overrides, ...recordsOf(recordOf(panel['fieldConfig'])['overrides'])],
     },
     options: {
       legend: {
@@ -158,7 +180,7 @@ function seriesProperties(series: Json, right: Json): Json {
     'custom.lineStyle': series['dashes'] === true ? { fill: 'dash' } : undefined,
     'custom.lineInterpolation': series['steppedLine'] === true ? 'stepAfter' : undefined,
     'custom.stacking': set('stack', { mode: series['stack'] === false ? 'none' : 'normal' }),
-    'custom.transform': series['transform'] === 'negative-Y' ? 'negative-Y' : undefined,
+    'custom.transform': series['transform'],
     'custom.hideFrom':
       series['legend'] === false || series['hiddenSeries'] === true
         ? { legend: series['legend'] === false, viz: series['hiddenSeries'] === true }
@@ -197,13 +219,16 @@ function oldMappings(from: Json): readonly Json[] {
 function singleStat(panel: Json): Json {
   const gauge = recordOf(panel['gauge'])
   const isGauge = gauge['show'] === true
+  const column = recordsOf(panel['targets']).some(({ format }) => format === 'table') ? textOf(panel['tableColumn']) : ''
+  const [prefix, postfix] = [textOf(panel['prefix']), textOf(panel['postfix']).trim()]
+  const affix = postfix !== '' ? `suffix:${postfix}` : prefix !== '' ? `prefix:${prefix}` : 'none'
   const isColored = panel['colorBackground'] === true || panel['colorValue'] === true
   return {
     ...panel,
     type: isGauge ? 'gauge' : 'stat',
     fieldConfig: {
       defaults: {
-        unit: panel['format'],
+        unit: panel['format'] === 'none' ? affix : panel['format'],
         decimals: panel['decimals'],
         noValue: panel['nullText'] ?? undefined,
         thresholds: isColored || isGauge ? oldThresholds(panel['thresholds'], textsOf(panel['colors'])) : undefined,
@@ -213,7 +238,7 @@ function singleStat(panel: Json): Json {
       overrides: [],
     },
     options: {
-      reduceOptions: { calcs: [reducerOf(panel['valueName'], 'mean')] },
+      reduceOptions: { calcs: [reducerOf(panel['valueName'], 'mean')], ...(column !== '' && { fields: `/^${column}$/` }) },
       colorMode: panel['colorBackground'] === true ? 'background' : panel['colorValue'] === true ? 'value' : 'none',
       graphMode: recordOf(panel['sparkline'])['show'] === true ? 'area' : 'none',
       textMode: panel['valueName'] === 'name' ? 'name' : 'value',
@@ -239,7 +264,7 @@ function table(panel: Json): Json {
   const styles = recordsOf(panel['styles']).toSorted((a, b) => Number(b['pattern'] === '/.*/') - Number(a['pattern'] === '/.*/'))
   return {
     ...panel,
-    transformations: transformations[transform] ?? [{ id: 'merge', options: {} }],
+    transformations: [...recordsOf(panel['transformations']), ...(transformations[transform] ?? [{ id: 'merge', options: {} }])],
     fieldConfig: { defaults: {}, overrides: styles.map(style) },
     options: { showHeader: panel['showHeader'] !== false, oldSort: sort },
   }

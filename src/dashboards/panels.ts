@@ -6,12 +6,16 @@ import {
   type PanelData,
   type PanelKind,
   type PanelOptions,
-  type QueryData,
 } from '../../protocols/http/dashboards.ts'
+import { conditionOf } from './conditions.ts'
 import { fieldOf, linkOf, overrideOf, unknownMatchers } from './fields.ts'
 import { defined, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 import { migratedPanel } from './old-panels.ts'
 import { pathOf } from './panel-paths.ts'
+import { queriesOf } from './queries.ts'
+import { unappliedSettings } from './remarks/settings.ts'
+import { checkedTransformation } from './remarks/transformations.ts'
+import type { VariableRemarks } from './remarks/variables.ts'
 import type { SourceOf } from './sources.ts'
 
 const kinds: Readonly<Record<string, PanelKind>> = {
@@ -36,31 +40,56 @@ const kinds: Readonly<Record<string, PanelKind>> = {
 /** Kinds of panels without queries of their own. */
 const withoutQueries: readonly PanelKind[] = ['row', 'text', 'alerts', 'dashboards']
 
-/** Transformations that src/ui/dashboard/transformations/tables.ts supports. */
-export const knownTransformations: ReadonlySet<string> = new Set([
-  'calculateField', 'concatenate', 'convertFieldType', 'extractFields', 'filterByRefId', 'filterByValue', 'filterFieldsByName', 'groupBy', 'groupingToMatrix', 'joinByField', 'joinByLabels', 'labelsToFields', 'limit', 'merge', 'organize', 'prepareTimeSeries', 'reduce', 'renameByRegex', 'seriesToColumns', 'seriesToRows', 'sortBy', 'timeSeriesTable', 'transpose',
-]) // prettier-ignore
+/** What a panel needs to know of its dashboard. */
+export type PanelContext = Readonly<{
+  sourceOf: SourceOf
+  byId: ReadonlyMap<number, Json>
+  schemaVersion: number
+  distinctSources: ReadonlySet<string>
+  variableRemarks: VariableRemarks
+}>
 
-export function panelOf(given: Json, sourceOf: SourceOf, byId: ReadonlyMap<number, Json>): PanelData {
+export const missingText = (remarks: readonly string[]): string =>
+  remarks.length === 0 ? '' : `not shown: ${[...new Set(remarks)].join(' and ')}`
+
+export function panelOf(given: Json, { sourceOf, byId, schemaVersion, distinctSources, variableRemarks }: PanelContext): PanelData {
   const panel = migratedPanel(given)
   const type = textOf(panel['type'])
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])
-  const kind = kinds[type] ?? 'none'
-  const { queries, others } = withoutQueries.includes(kind) ? { queries: [], others: [] } : queriesOf(panel, sourceOf, byId)
-  const transformations = recordsOf(panel['transformations']).filter((one) => one['disabled'] !== true)
-  const unknown = transformations.map((one) => textOf(one['id'])).filter((id) => !knownTransformations.has(id))
+  const kind = Object.hasOwn(kinds, type) ? kinds[type]! : 'none'
+  const { queries, sources, others, transformations: listed } = queriesOf(withoutQueries.includes(kind) ? {} : panel, sourceOf, byId)
+  const checked = listed
+    .filter(({ disabled }) => disabled !== true)
+    // Before Grafana 8.2, `labelsToFields` also merged its results
+    .flatMap((one) => (one['id'] === 'labelsToFields' && schemaVersion < 31 ? [one, { id: 'merge' }] : [one]))
+    .map(checkedTransformation)
+  const transformations = checked.flatMap(({ applied }) => applied)
+  const { condition, remarks: ofCondition } = conditionOf(panel)
   const field = fieldOf(recordOf(config['defaults']))
   const overrides = recordsOf(config['overrides']).flatMap((one) => overrideOf(one) ?? [])
-  const isLost = kind === 'none' || (others.length > 0 && queries.length === 0)
-  const missing = isLost
-    ? notShown(type, kind, others)
+  const isLost = kind === 'none' || (others.length > 0 && queries.every(({ isHidden }) => isHidden))
+  const texts = [
+    panel['title'],
+    panel['interval'],
+    panel['timeFrom'],
+    panel['timeShift'],
+    transformations,
+    queries.filter(({ isHidden }) => !isHidden),
+  ]
+  const remarks = isLost
+    ? [notShown(type, kind, others)]
     : [
         ...(others.length > 0 ? [`what it asks ${others.join(', ')}`] : []),
-        ...(unknown.length > 0 ? [`the transformation ${unknown.join(', ')}`] : []),
+        ...sources.filter((name) => distinctSources.has(name)).map((name) => `the data source ${name} (these values are this server's)`),
+        ...(sourceOf(`$${textOf(panel['repeat'])}`).kind === 'own' ? ['a copy for each data source'] : []),
+        ...checked.flatMap((one) => one.remarks),
+        ...variableRemarks(JSON.stringify(texts)),
+        ...(queries.length > 0 ? unappliedSettings(kind, panel) : []),
+        ...ofCondition,
         ...unknownMatchers(recordsOf(config['overrides'])).map((id) => `the override ${id}`),
         ...unsupportedOptions(kind, options, [field, ...overrides.map((one) => one.field)]),
-      ].join(' and ')
+      ]
   const place = recordOf(panel['gridPos'])
   return {
     id: numberOf(panel['id']) ?? 0,
@@ -75,18 +104,16 @@ export function panelOf(given: Json, sourceOf: SourceOf, byId: ReadonlyMap<numbe
       numberOf(panel['maxPerRow']) ?? (numberOf(panel['minSpan']) === null ? 4 : Math.max(1, Math.floor(24 / numberOf(panel['minSpan'])!))),
     isCollapsed: panel['collapsed'] === true,
     isTransparent: panel['transparent'] === true,
-    missing: missing === '' ? '' : `not shown: ${missing}`,
+    ...(kind === 'row' && typeof panel['depth'] === 'number' && { depth: Math.max(0, panel['depth']) }),
+    ...(condition !== null && { condition }),
+    ...('sectionVariables' in panel && { sectionVariables: textsOf(panel['sectionVariables']) }),
+    missing: missingText(remarks),
     queries,
     interval: textOf(panel['interval']),
     maxPoints: numberOf(panel['maxDataPoints']) ?? 0,
     timeFrom: textOf(panel['timeFrom']),
     timeShift: textOf(panel['timeShift']),
-    transformations: transformations
-      .filter((one) => knownTransformations.has(textOf(one['id'])))
-      .map((one) => ({
-        id: textOf(one['id']),
-        options: { ...recordOf(one['options']), ...('filter' in one && { frames: recordOf(one['filter'])['options'] }) },
-      })),
+    transformations,
     field,
     overrides,
     options: isLost ? {} : optionsOf(kind, options, panel),
@@ -131,50 +158,6 @@ function notShown(type: string, kind: PanelKind, others: readonly string[]): str
     : `panels of the kind ${kind === 'none' ? type || 'without a name' : type}`
 }
 
-function queriesOf(
-  panel: Json,
-  sourceOf: SourceOf,
-  byId: ReadonlyMap<number, Json>,
-  depth = 0,
-): Readonly<{ queries: readonly QueryData[]; others: readonly string[] }> {
-  const source = sourceOf(panel['datasource'])
-  const others = new Set<string>()
-  const queries = recordsOf(panel['targets']).flatMap((target, i): readonly QueryData[] => {
-    const given = 'datasource' in target ? sourceOf(target['datasource']) : source
-    const { kind, name } = given.kind === '' || (given.kind === 'mixed' && source.kind !== 'mixed') ? source : given
-    if (kind === 'panel') {
-      const other = byId.get(numberOf(target['panelId']) ?? -1)
-      return other === undefined || depth > 3 ? [] : queriesOf(other, sourceOf, byId, depth + 1).queries
-    }
-    if (kind === 'other') {
-      others.add(name)
-      return []
-    }
-    const expr = textOf(target['expr'])
-    if (expr.trim() === '') {
-      if (kind === '' && Object.keys(target).some((key) => ['query', 'rawSql', 'measurement', 'target'].includes(key)))
-        others.add('another data source')
-      return []
-    }
-    const isInstant = target['instant'] === true
-    return [
-      {
-        ref: textOf(target['refId']) || 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'[i % 26]!,
-        expr,
-        legend: textOf(target['legendFormat']),
-        interval: textOf(target['interval']),
-        factor: Math.max(1, numberOf(target['intervalFactor']) ?? 1),
-        isInstant,
-        isRange: !isInstant || target['range'] === true,
-        format: textOf(target['format'], 'time_series'),
-        isHidden: target['hide'] === true,
-        ...(target['exemplar'] === true && { showsExemplars: true }),
-      },
-    ]
-  })
-  return { queries, others: [...others] }
-}
-
 /** Only the options that this kind of panel reads. */
 function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
   const reduce = recordOf(options['reduceOptions'])
@@ -182,6 +165,7 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
   const text = (value: unknown): string | undefined => textOf(value) || undefined
   const sort = recordsOf(options['sortBy'])[0]
   const footer = recordOf(options['footer'])
+  const [footerReducer = 'sum'] = textsOf(footer['reducer'])
   const mode = textOf(legend['displayMode'], 'list')
   const calcs = textsOf(reduce['calcs'])
   const oldSort = recordOf(options['oldSort'])
@@ -190,6 +174,7 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
     ...(reduce['values'] === true && { showsRows: true }),
     fields: text(reduce['fields']),
     limit: numberOf(reduce['limit']) ?? undefined,
+    showsChange: options['showPercentChange'] === true || undefined,
     orientation: text(options['orientation']),
     colorMode: text(options['colorMode']),
     graphMode: text(options['graphMode']),
@@ -208,7 +193,14 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
       ...(numberOf(oldSort['col']) !== null && {
         sortBy: { name: `#${numberOf(oldSort['col'])}`, isDescending: oldSort['desc'] === true },
       }),
-      footer: footer['show'] === true ? { reducer: textsOf(footer['reducer'])[0] ?? 'sum', fields: textsOf(footer['fields']) } : undefined,
+      footer:
+        footer['show'] === true
+          ? {
+              reducer: footerReducer === 'count' && footer['countRows'] === true ? 'countAll' : footerReducer,
+              fields: textsOf(footer['fields']),
+            }
+          : undefined,
+      tableIndex: Math.max(0, Math.floor(numberOf(options['frameIndex']) ?? 0)) || undefined,
       hidesHeader: options['showHeader'] === false ? true : undefined,
     }),
     ...(kind === 'text' && {

@@ -12,9 +12,10 @@ const names: Readonly<Record<string, string>> = {
   mysql: 'MySQL',
   postgres: 'PostgreSQL',
   grafana: 'Grafana itself',
+  __expr__: "Grafana's expressions",
 }
 
-/** `kind` '': unknown, so it is guessed from the query. */
+/** `kind` '': unknown, so it is guessed from the query. For that kind and `own`, `name` is as in the file, or `$variable`. */
 export type Source = Readonly<{ kind: '' | 'own' | 'mixed' | 'panel' | 'other'; name: string }>
 
 export type SourceOf = (datasource: unknown) => Source
@@ -35,11 +36,23 @@ export function sourcesOf(dashboard: Json): SourceOf {
     const kind =
       (type !== 'datasource' && type) ||
       (variable !== undefined ? (variables.get(variable) ?? '') : /^-- Grafana --$|^grafana$/.test(uid) ? 'grafana' : '')
+    const name = variable === undefined ? uid : variables.has(variable) ? `$${variable}` : ''
     if (kind === '') {
       // older files have the user's name for the data source
       const named = Object.keys(names).find((one) => uid.toLowerCase().includes(one))
-      return named === undefined ? { kind: '', name: '' } : { kind: 'other', name: names[named]! }
+      return named === undefined ? { kind: '', name } : { kind: 'other', name: names[named]! }
     }
-    return own.test(kind) ? { kind: 'own', name: '' } : { kind: 'other', name: names[kind] ?? kind.replace(/^grafana-|-datasource$/g, '') }
+    return own.test(kind) ? { kind: 'own', name } : { kind: 'other', name: names[kind] ?? kind.replace(/^grafana-|-datasource$/g, '') }
   }
+}
+
+/**
+ * The Prometheus data sources that a dashboard tells apart, so that this server cannot stand for all of them. A variable, an input of an
+ * export and a fixed name may all mean the same source, so only those of one form are compared.
+ */
+export function distinctSources(used: readonly string[], dashboard: Json): ReadonlySet<string> {
+  const inputs = recordsOf(dashboard['__inputs']).map(({ name }) => `$${textOf(name)}`)
+  const formOf = (name: string): string => (inputs.includes(name) ? 'input' : name.startsWith('$') ? 'variable' : 'fixed')
+  const forms = Map.groupBy(new Set(used.filter((name) => name !== '' && name !== 'default')), formOf)
+  return new Set([...forms.values()].filter((all) => new Set(all.map((name) => name.toLowerCase())).size > 1).flat())
 }

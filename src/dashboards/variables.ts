@@ -6,6 +6,7 @@ import type { SourceOf } from './sources.ts'
 const kinds: Readonly<Record<string, VariableData['kind']>> = {
   query: 'query',
   custom: 'custom',
+  switch: 'custom',
   interval: 'interval',
   textbox: 'text',
   constant: 'constant',
@@ -13,20 +14,24 @@ const kinds: Readonly<Record<string, VariableData['kind']>> = {
   adhoc: 'filters',
 }
 
+const queryOf = ({ query }: Json): string => textOf(typeof query === 'object' ? recordOf(query)['query'] : query)
+
+/** A variable that queries another data source keeps its saved values. Only labels are asked for in the same words everywhere. */
+export const keepsSavedValues = (from: Json, sourceOf: SourceOf): boolean =>
+  from['type'] === 'query' && sourceOf(from['datasource']).kind === 'other' && !/^\s*label_values\(/.test(queryOf(from))
+
 /** Null for an unknown kind of variable, and for filters of other data sources. */
 export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null {
   const isElsewhere = sourceOf(from['datasource']).kind === 'other'
   const found = kinds[textOf(from['type'])]
-  const query = recordOf(from['query'])
-  const asked = typeof from['query'] === 'object' ? textOf(query['query']) : textOf(from['query'])
-  // A variable that queries another data source keeps its saved values. Only labels are asked for in the same words everywhere.
-  const isSaved = found === 'query' && isElsewhere && !/^\s*label_values\(/.test(asked)
+  const isSaved = keepsSavedValues(from, sourceOf)
   const kind = isSaved ? 'custom' : found
   const name = textOf(from['name'])
   if (kind === undefined || name === '') return null
   if (kind === 'filters' && isElsewhere) return null
+  const order = from['staticOptionsOrder']
   const value = recordOf(from['current'])['value']
-  const text = isSaved ? '' : asked
+  const text = isSaved ? '' : queryOf(from)
   const current = (Array.isArray(value) ? textsOf(value) : value === undefined || value === null ? [] : [textOf(value)]).filter(
     (one) => one !== '' || kind === 'text',
   )
@@ -43,12 +48,16 @@ export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null 
     allValue: textOf(from['allValue']),
     current: kind === 'filters' ? filtersOf(from['filters']) : current,
     ...(kind === 'filters' && { fixed: filtersOf(from['baseFilters']) }),
+    ...(from['isOfSection'] === true && { isOfSection: true }),
     options:
       kind === 'filters'
         ? namedOptions(recordsOf(from['defaultKeys']))
-        : kind === 'custom' || kind === 'interval'
-          ? optionsOf(text, isSaved ? current.map((one) => ({ text: one, value: one })) : recordsOf(from['options']))
-          : [],
+        : from['valuesFormat'] === 'json'
+          ? jsonOptions(text)
+          : kind === 'custom' || kind === 'interval'
+            ? optionsOf(text, isSaved ? current.map((one) => ({ text: one, value: one })) : recordsOf(from['options']))
+            : namedOptions(recordsOf(from['staticOptions'])),
+    ...((order === 'after' || order === 'sorted') && { optionsOrder: order }),
     auto: from['auto'] === true ? { count: numberOf(from['auto_count']) ?? 30, min: textOf(from['auto_min'], '10s') } : null,
     isHidden: numberOf(from['hide']) === 2 || kind === 'constant',
   }
@@ -66,8 +75,17 @@ function optionsOf(query: string, saved: readonly Json[]): readonly OptionData[]
   return namedOptions(saved).filter(({ value }) => value !== '$__all' && !value.startsWith('$__auto'))
 }
 
+/** Invalid JSON gives no options, as in Grafana. */
+function jsonOptions(query: string): readonly OptionData[] {
+  try {
+    return namedOptions(recordsOf(JSON.parse(query)))
+  } catch {
+    return []
+  }
+}
+
 const namedOptions = (saved: readonly Json[]): readonly OptionData[] =>
-  saved.map((one) => ({ text: textOf(one['text']), value: textOf(one['value']) }))
+  saved.map((one) => ({ text: textOf(one['text'] ?? one['value']), value: textOf(one['value']) }))
 
 /** Filters in the form of page addresses, where `|` separates label, operator and value. */
 const filtersOf = (saved: unknown): readonly string[] =>

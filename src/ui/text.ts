@@ -1,4 +1,5 @@
 // Formats numbers, times and labels for users.
+import type { CalendarData } from '../../protocols/http/dashboards.ts'
 import { nowMs } from './server/clock.ts'
 import { remember, remembered } from './browser/remembered.ts'
 
@@ -116,16 +117,36 @@ export function readDuration(text: string): number | null {
   return ms > 0 ? ms : null
 }
 
-/** The time zone in the URL, or else the one that the user has chosen; null: that of the browser. */
+/** The time zone in the URL, or else that of the open dashboard, or the one that the user has chosen; null: that of the browser. */
 export function chosenZone(): string | null {
-  const search = globalThis.location?.search ?? ''
-  if (inUrl.search !== search) inUrl = { search, zone: zoneNamed(new URLSearchParams(search).get('timezone') ?? '') }
-  return inUrl.zone === 'browser' ? null : (inUrl.zone ?? remembered('zone'))
+  const { zone } = pageCalendar()
+  return zone === 'browser' ? null : zone || remembered('zone')
 }
 export const chooseZone = (name: string): void => remember('zone', name === '' ? null : name)
 
-/** Grafana's parameter `timezone`. It is cached, because every formatted time needs it. */
-let inUrl: Readonly<{ search: string; zone: string | null }> = { search: '', zone: null }
+type PageCalendar = CalendarData & Readonly<{ search: string; isOfDashboard: boolean }>
+
+const usualCalendar: CalendarData = { zone: '', weekStart: 1, fiscalMonth: 0 }
+let ofDashboard = { uid: '', calendar: usualCalendar }
+/** Cached, because every formatted time needs it. */
+let current: PageCalendar | null = null
+
+/** The calendar applies while the URL names this dashboard, so that other pages never inherit it. */
+export function setDashboardCalendar(uid: string, calendar: CalendarData): void {
+  ofDashboard = { uid, calendar }
+  current = null
+}
+
+export function pageCalendar(): PageCalendar {
+  const search = globalThis.location?.search ?? ''
+  if (current?.search !== search) {
+    const parameters = new URLSearchParams(search)
+    const isOfDashboard = parameters.get('uid') === ofDashboard.uid
+    const calendar = isOfDashboard ? ofDashboard.calendar : usualCalendar
+    current = { ...calendar, search, isOfDashboard, zone: zoneNamed(parameters.get('timezone') || calendar.zone) ?? '' }
+  }
+  return current
+}
 
 /** Null if there is no such zone. */
 export function zoneNamed(name: string): string | null {

@@ -104,6 +104,12 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     .option('--lint <names>', 'checks, separated by commas: all, none, duplicate-rules', 'duplicate-rules')
     .option('--lint-fatal', 'exit with status 3 if a lint check fails', false)
     .option('--ignore-unknown-fields', 'accept unknown keys', false)
+  verb(
+    check,
+    'dashboards <paths...>',
+    'Lists the settings of Grafana dashboards that Promhive does not apply.',
+    async (paths: string[], flags: CheckFlags) => (await import('./check/dashboards.ts')).checkDashboards(paths, flags, io),
+  ).option('--lint-fatal', 'exit with status 3 if there are any', false)
   verb(check, 'web-config <files...>', 'Checks web configuration files.', async (files: string[]) =>
     (await import('./check/web-config.ts')).checkWebConfig(files, io),
   )

@@ -4,6 +4,7 @@ import { bottomOf, compacted, freePlace, inserted, rearranged, type Place } from
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import { pathOf } from '../panel-paths.ts'
 import { allPanels } from '../rows.ts'
+import { libraryModelOf } from '../exports.ts'
 import { sourcesOf } from '../sources.ts'
 import { ClassicPanel } from './classic-panel.ts'
 import { listAt, mutable, nextId, noPanel, noRow, objectAt, removeWhere, type EditablePanel, type Format, type Mutable } from './format.ts'
@@ -49,7 +50,8 @@ export class ClassicFormat implements Format {
   }
 
   panel(path: string): EditablePanel {
-    return new ClassicPanel(this.#locate(path).panel)
+    const { panel } = this.#locate(path)
+    return new ClassicPanel(libraryModelOf(panel, this.#root) ?? panel)
   }
 
   add(): string {

@@ -2,6 +2,7 @@
 import { compacted, gridColumns, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import type { PanelData } from '../../../protocols/http/dashboards.ts'
 import { largest } from '../graphs/extremes.ts'
+import { isShown } from './conditions.ts'
 import type { Held, Scope } from './variables/variables.ts'
 
 export type Placed = Readonly<{
@@ -26,35 +27,57 @@ export type Section = Readonly<{
 /** Limit of panels, because a file could request millions. */
 const panelsMax = 500
 
+/** A row with its panels, and with the rows and tabs inside it. */
+type Group = Readonly<{ at: number; index: number; row: PanelData | null; panels: PanelData[]; inner: Group[] }>
+
+function groupOf(panels: readonly PanelData[]): Group {
+  const open: Group[] = [{ at: 0, index: 0, row: null, panels: [], inner: [] }]
+  for (const panel of panels) {
+    const last = open.at(-1)!
+    if (panel.kind !== 'row') {
+      last.panels.push(panel)
+      continue
+    }
+    // The editor does not count rows of the new format that have no header
+    const isCounted = panel.depth === undefined || !panel.isTransparent
+    const group = { at: last.at + 1, index: last.index + Number(isCounted), row: panel, panels: [], inner: [] }
+    open.splice(1 + (panel.depth ?? 0))
+    open.at(-1)!.inner.push(group)
+    open.push(group)
+  }
+  return open[0]!
+}
+
 /**
- * @param copiesMax of each repeated panel or row.
+ * @param isEdited shows every panel and row exactly once, as the file has them.
  * @returns isCut: there are more panels than are shown.
  */
 export function arranged(
   panels: readonly PanelData[],
   scope: Scope,
-  copiesMax = Infinity,
+  isEdited = false,
 ): Readonly<{ sections: readonly Section[]; isCut: boolean }> {
-  const groups: { row: PanelData | null; panels: PanelData[] }[] = [{ row: null, panels: [] }]
-  for (const panel of panels) {
-    if (panel.kind === 'row') groups.push({ row: panel, panels: [] })
-    else groups.at(-1)!.panels.push(panel)
-  }
   const sections: Section[] = []
   let [count, isCut] = [0, false]
-  for (const [at, group] of groups.entries()) {
-    if (group.row === null && group.panels.length === 0) continue
-    for (const copy of copiesFor(group.row?.repeat ?? '', scope).slice(0, copiesMax)) {
-      const all = group.panels.flatMap((panel) => copiesOf(panel, { ...scope, ...copy.scope }, copy.scope, copy.key, copiesMax))
-      const room = all.slice(0, Math.max(0, panelsMax - count))
-      isCut ||= room.length < all.length
-      count += room.length
-      if (room.length === 0 && all.length > 0) continue
-      const placed = compacted(room)
+  const copiesWithin = (outer: Copy, panel: PanelData | null): readonly Copy[] =>
+    copiesFor(panel?.repeat ?? '', { ...scope, ...outer.scope })
+      .map((copy) => ({ key: outer.key + copy.key, scope: { ...outer.scope, ...copy.scope } }))
+      .filter((copy, i) => (isEdited ? i === 0 : isShown(panel?.condition, { ...scope, ...copy.scope })))
+  const add = (group: Group, outer: Copy): void => {
+    for (const copy of copiesWithin(outer, group.row)) {
+      isCut ||= sections.length > panelsMax
+      if (isCut) return
+      const all = group.panels.flatMap((panel) => placesOf(panel, copiesWithin(copy, panel)))
+      const placed = compacted(all.slice(0, panelsMax - count))
+      isCut = placed.length < all.length
+      count += placed.length
       const height = Math.max(0, largest(placed.map(({ place: [, y, , h] }) => y + h)))
-      sections.push({ key: `${at}${copy.key}`, index: at, row: group.row, scope: copy.scope, panels: placed, height })
+      if (placed.length > 0 || (group.row !== null && !isCut))
+        sections.push({ key: `${group.at}${copy.key}`, index: group.index, row: group.row, scope: copy.scope, panels: placed, height })
+      for (const inner of group.inner) add(inner, copy)
     }
   }
+  add(groupOf(panels), { key: '', scope: {} })
   return { sections, isCut }
 }
 
@@ -69,15 +92,14 @@ function copiesFor(name: string, scope: Scope): readonly Copy[] {
   return values.map((value) => ({ key: `-${value}`, scope: { [name]: { ...held, chosen: [value] } satisfies Held } }))
 }
 
-function copiesOf(panel: PanelData, scope: Scope, own: Scope, prefix: string, copiesMax: number): readonly Placed[] {
-  const copies = copiesFor(panel.repeat, scope).slice(0, copiesMax)
+function placesOf(panel: PanelData, copies: readonly Copy[]): readonly Placed[] {
   const [x, y, width, height] = panel.place
   const perRow = Math.min(copies.length, Math.max(1, panel.maxPerRow))
   const each = Math.floor(gridColumns / perRow)
   return copies.map((copy, i) => ({
-    key: `${panel.id || panel.path}${prefix}${copy.key}`,
+    key: `${panel.id || panel.path}${copy.key}`,
     panel,
-    scope: { ...own, ...copy.scope },
+    scope: copy.scope,
     place:
       copies.length === 1
         ? panel.place

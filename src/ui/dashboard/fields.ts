@@ -1,9 +1,9 @@
 // How a field is shown: combines the settings of the panel with overrides for the field, and formats values with unit, colour and mappings.
 import type { FieldData, MappingData, OverrideData, PanelData } from '../../../protocols/http/dashboards.ts'
 import { continuous, palettes, visible, type Theme } from './colors.ts'
-import { nameOf, type Field, type Frame } from './frames.ts'
+import { isNamed, nameOf, withoutPadding, type Field, type Frame } from './frames.ts'
 import { ofRow } from './links.ts'
-import { tests } from './patterns/patterns.ts'
+import { replacedBy, tests } from './patterns/patterns.ts'
 import { reduced, type Cell } from './reduce.ts'
 import { shortNamesOf } from './short-names.ts'
 import { withUnit } from './units.ts'
@@ -13,7 +13,9 @@ function isMeant({ matcher, match, value }: OverrideData, field: Field, frame: F
   switch (matcher) {
     case 'byName':
     case 'byNames':
-      return match.includes(nameOf(field, frame)) || match.includes(field.name)
+      return isNamed(match, field, frame)
+    case 'byOtherNames':
+      return !isNamed(match, field, frame)
     case 'byRegexp':
       return tests(first, nameOf(field, frame))
     case 'byType':
@@ -25,8 +27,10 @@ function isMeant({ matcher, match, value }: OverrideData, field: Field, frame: F
   }
 }
 
-export function compares(value: Cell, op: string, other: number): boolean {
-  if (typeof value !== 'number') return false
+function compares(value: Cell, op: string, other: number): boolean {
+  // The reducers `allIsZero` and `allIsNull` need no comparison
+  if (value === 'true' || value === 'false') return value === 'true'
+  if (typeof value !== 'number') return op === 'neq'
   const found = {
     gt: value > other,
     gte: value >= other,
@@ -39,8 +43,14 @@ export function compares(value: Cell, op: string, other: number): boolean {
 }
 
 export function displayOf({ field: all, overrides }: Pick<PanelData, 'field' | 'overrides'>, field: Field, frame: Frame): FieldData {
-  const own = overrides.filter((one) => isMeant(one, field, frame))
-  return own.reduce((merged, one) => ({ ...merged, ...one.field }), all)
+  const display = { ...all, ...field.display }
+  if (field.title) delete display.displayName
+  for (const override of overrides) {
+    if (!isMeant(override, field, frame)) continue
+    for (const name of override.cleared ?? []) delete display[name]
+    Object.assign(display, override.field)
+  }
+  return display
 }
 
 export type Range = Readonly<{ min: number; max: number }>
@@ -61,12 +71,38 @@ function mappingFor(value: Cell, mappings: readonly MappingData[]): MappingData 
   return mappings.find(({ kind, match, from, to }) => {
     if (kind === 'value')
       return value !== null && (String(value) === match || (typeof value === 'number' && match !== '' && Number(match) === value))
-    if (kind === 'regex') return value !== null && tests(match, String(value))
-    if (kind === 'range') return typeof value === 'number' && value >= (from ?? -Infinity) && value <= (to ?? Infinity)
+    if (kind === 'regex') return typeof value === 'string' && tests(match, value)
+    const amount = Number.parseFloat(String(value))
+    if (kind === 'range') return amount >= (from ?? -Infinity) && amount <= (to ?? Infinity)
     const isNull = value === null
     const isNaN = typeof value === 'number' && Number.isNaN(value)
     return { null: isNull, nan: isNaN, 'null+nan': isNull || isNaN, empty: value === '', true: String(value) === 'true', false: String(value) === 'false' }[match] ?? false // prettier-ignore
   })
+}
+
+/** A label that holds a number is formatted and coloured as one, if its field has a unit. */
+const amountOf = (value: Cell, { unit = 'string' }: FieldData): Cell =>
+  typeof value === 'string' && value !== '' && unit !== 'string' && !Number.isNaN(Number(value)) ? Number(value) : value
+
+/** The text of a value: mapped, or with its unit. */
+export function valueText(value: Cell, display: FieldData, kind: Field['kind'] = 'number'): string {
+  const mapping = mappingFor(value, display.mappings ?? [])
+  if (mapping?.text) return mapping.kind === 'regex' ? replacedBy(mapping.match, String(value), mapping.text) : mapping.text
+  const amount = amountOf(value, display)
+  if (amount === null) return display.noValue ?? 'No data'
+  if (typeof amount === 'string') return amount || (display.noValue ?? '')
+  // The unit of a panel's numbers does not apply to its times
+  const isPlainTime = kind === 'time' && !/^(dateTime|time:)/.test(display.unit ?? '')
+  return withUnit(amount, isPlainTime ? 'dateTimeAsIso' : display.unit, display.decimals)
+}
+
+/** Runs the patterns that drawing will need, so that `settlePatterns` waits for the slow ones. */
+export function requestPatterns({ options }: PanelData, items: readonly Item[]): void {
+  for (const item of items) {
+    isSelected(options.fields, item)
+    if (item.field.kind === 'string' && item.display.mappings?.some(({ kind }) => kind === 'regex'))
+      for (const value of new Set(item.field.values)) valueText(value, item.display)
+  }
 }
 
 /**
@@ -83,13 +119,8 @@ export function shownValue(
   kind: Field['kind'] = 'number',
 ): ShownValue {
   const mapping = mappingFor(value, display.mappings ?? [])
-  const color = visible(mapping?.color || colorFor(value, display, range, index, theme), theme, ratio)
-  if (mapping !== undefined && mapping.text !== '') return { text: mapping.text, color }
-  if (value === null) return { text: display.noValue ?? 'No data', color }
-  // The unit of a panel's numbers does not apply to its times
-  if (kind === 'time')
-    return { text: withUnit(value as number, /^(dateTime|time:)/.test(display.unit ?? '') ? display.unit : 'dateTimeAsIso'), color }
-  return { text: typeof value === 'number' ? withUnit(value, display.unit, display.decimals) : value, color }
+  const color = visible(mapping?.color || colorFor(amountOf(value, display), display, range, index, theme), theme, ratio)
+  return { text: valueText(value, display, kind), color }
 }
 
 export function colorFor(value: Cell, display: FieldData, range: Range, index: number, theme: Theme): string {
@@ -113,6 +144,12 @@ export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
   return { min: display.min ?? (min === Infinity ? 0 : min), max: display.max ?? (max === -Infinity ? 100 : max) }
 }
 
+/** The range of each item: a missing end is that of all items, as in Grafana. */
+export function rangesOf(items: readonly Item[]): (item: Item) => Range {
+  const all = rangeOf({}, items.map(({ field }) => field)) // prettier-ignore
+  return ({ display, field }) => rangeOf(display.hasOwnRange === true ? display : { ...all, ...display }, [field])
+}
+
 /** A field with its settings, for all kinds of panels. `name` is the one in Grafana; `shortName` is for places with little room. */
 export type Item = Readonly<{ field: Field; frame: Frame; display: FieldData; name: string; shortName: string; index: number }>
 
@@ -133,30 +170,60 @@ export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly It
   )
 }
 
+/** A figure in a legend. */
+export const figureOf = ({ field: { values }, display }: Item, reducer: string): Cell =>
+  reduced(display.isNullZero === true && !/^(first|last)/.test(reducer) ? values.map((value) => value ?? 0) : values, reducer)
+
 /** A single value for a stat, gauge, bar or slice: one for each series, or for each row of a table. */
 export type Single = Readonly<{ name: string; shortName: string; value: Cell; item: Item }>
 
-const singlesMax = 25
+/** Grafana's default limit for a panel that shows each row. */
+const rowsMax = 25
+/** As many as a query returns series. */
+const singlesMax = 1_000
+
+const isSelected = (fields: string | undefined, { field, frame, name }: Item): boolean =>
+  fields === undefined ? field.kind === 'number' : fields === name || tests(fields, name) || tests(fields, nameOf(field, frame))
+
+/** The texts of a row, and the name of the column if the row has other numbers. @param columns all items of the frame. */
+function rowName(item: Item, columns: readonly Item[], row: number, ownName: string): string {
+  const cellOf = ({ field, display }: Item): string => valueText(field.values[row] ?? '', { mappings: display.mappings ?? [] }, field.kind)
+  if (item.display.displayName !== undefined) {
+    const cells = columns.map((one) => ({ name: nameOf(one.field, one.frame), text: cellOf(one) }))
+    return ofRow(
+      item.display.displayName,
+      { value: cellOf(item), name: nameOf(item.field, item.frame), cells, labels: item.field.labels },
+      String,
+    )
+  }
+  const others = columns.filter((one) => one !== item)
+  const texts = others.flatMap((one) => (one.field.kind === 'string' && cellOf(one)) || [])
+  return (texts.length === 0 || others.some(({ field }) => field.kind === 'number') ? [...texts, ownName] : texts).join(' ')
+}
 
 /** `count` and `total`, the sum of positive values, include the values beyond the limit. */
 export function singlesOf(
   panel: PanelData,
   frames: readonly Frame[],
 ): Readonly<{ singles: readonly Single[]; count: number; total: number }> {
-  const { calcs = [], showsRows = false, fields = '', limit } = panel.options
-  const wanted = (item: Item): boolean =>
-    item.display.isHidden !== true &&
-    (fields === '' || fields === '/.*/' ? item.field.kind === 'number' || fields !== '' : fields === item.name || tests(fields, item.name))
-  const items = itemsOf(panel, frames).filter((item) => wanted(item) && (item.field.kind !== 'time' || fields !== ''))
-  const all = items.flatMap((item): readonly Single[] => {
-    if (!showsRows)
-      return [{ name: item.name, shortName: item.shortName, value: reduced(item.field.values, calcs[0] ?? 'lastNotNull'), item }]
-    const names = item.frame.fields.find(({ kind }) => kind === 'string')
-    return item.field.values.slice(0, limit ?? singlesMax).map((value, i) => {
-      const cell = names?.values[i]
-      return { name: String(cell ?? item.name), shortName: String(cell ?? item.shortName), value, item }
-    })
-  })
-  const total = all.reduce((sum, { value }) => (typeof value === 'number' && value > 0 ? sum + value : sum), 0)
-  return { singles: all.slice(0, singlesMax), count: all.length, total }
+  const { calcs = ['lastNotNull'], showsRows = false, fields, limit } = panel.options
+  const items = itemsOf(panel, frames.map(withoutPadding))
+  const columnsOf = Map.groupBy(items, ({ frame }) => frame)
+  const countMax = Math.min(singlesMax, showsRows ? limit || rowsMax : Infinity)
+  const singles: Single[] = []
+  let [count, total] = [0, 0]
+  for (const item of items.filter((one) => one.display.isHidden !== true && isSelected(fields, one))) {
+    const values = showsRows ? item.field.values : calcs.map((calc) => reduced(item.field.values, calc))
+    for (const [row, value] of values.entries()) {
+      if (typeof value === 'number' && value > 0) total += value
+      if (++count > countMax) continue
+      const named = (own: string): string => (showsRows ? rowName(item, columnsOf.get(item.frame)!, row, own) : own)
+      singles.push({ name: named(item.name), shortName: named(item.shortName), value, item })
+    }
+  }
+  if (count > 0) return { singles, count, total }
+  // Without any value, the panel's mapping of null applies
+  const field: Field = { name: '', kind: 'number', values: [], labels: {}, legend: '' }
+  const item = { field, frame: { ref: '', fields: [field] }, display: panel.field, name: '', shortName: '', index: 0 }
+  return { singles: [{ name: '', shortName: '', value: null, item }], count, total }
 }

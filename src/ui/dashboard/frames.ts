@@ -1,4 +1,5 @@
 // Converts query results to tables (frames): one for each series, or one for each query. Panels and transformations work only with frames.
+import type { FieldData } from '../../../protocols/http/dashboards.ts'
 import type { QueryData, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { timesOf } from '../graphs/columns.ts'
 import type { LabelSet } from '../text.ts'
@@ -7,7 +8,7 @@ import type { PanelRequest } from './queries.ts'
 import type { Cell } from './reduce.ts'
 
 export type Field = Readonly<{
-  /** `Time`, `Value`, or the name of a label. */
+  /** `Time`, `Value`, or the name of a metric or label. */
   name: string
   kind: 'time' | 'number' | 'string'
   /** Times in ms. */
@@ -15,6 +16,14 @@ export type Field = Readonly<{
   labels: LabelSet
   /** The text that the legend of the query gives for these labels; '' if the query has no legend. */
   legend: string
+  /** The name that a transformation has given it. */
+  title?: string
+  /** Settings from a transformation, which take precedence over those of the panel. */
+  display?: FieldData
+  /** For the times of a series: all steps of its query. */
+  steps?: readonly number[]
+  /** Grafana calculates with the empty cells of some transformations as with 0, and with all others as with NaN. */
+  isEmptyZero?: boolean
 }>
 export type Frame = Readonly<{ /** Letter of its query. */ ref: string; fields: readonly Field[] }>
 
@@ -42,11 +51,49 @@ export function framesOf(request: PanelRequest, answer: QueryData, hasSeveral: b
     return {
       ref: query.ref,
       fields: [
-        { name: 'Time', kind: 'time', values: when, labels: {}, legend: '' },
-        { name: 'Value', kind: 'number', values, labels: one.metric, legend },
+        { name: 'Time', kind: 'time', values: when, labels: {}, legend: '', steps: times },
+        { name: one.metric['__name__'] ?? 'Value', kind: 'number', values, labels: one.metric, legend },
       ],
     }
   })
+}
+
+/** Removes the steps at which a series has no sample. Grafana's transformations and single values never see them. */
+export function withoutPadding(frame: Frame): Frame {
+  const [time, series] = frame.fields
+  if (time?.steps !== time?.values || frame.fields.length !== 2 || !series!.values.includes(null)) return frame
+  return {
+    ...frame,
+    fields: frame.fields.map((field) => ({ ...field, values: field.values.filter((_, i) => series!.values[i] !== null) })),
+  }
+}
+
+/** Restores the steps without a sample, unless a transformation has repeated or changed the times. */
+export function withPadding(frame: Frame): Frame {
+  const time = frame.fields.find(({ kind }) => kind === 'time')
+  if (time?.steps === undefined || time.steps === time.values) return frame
+  const { steps } = time
+  const rowOf = new Map(time.values.map((ms, i) => [ms, i]))
+  const rows = steps.map((ms) => rowOf.get(ms) ?? -1)
+  if (rows.filter((row) => row >= 0).length < time.values.length) return frame
+  const padded = (field: Field): Field => ({ ...field, values: field === time ? steps : rows.map((row) => field.values[row] ?? null) })
+  return { ...frame, fields: frame.fields.map(padded) }
+}
+
+/** Orders the buckets of each histogram, names them by their bounds, and subtracts from each the one below it. */
+export function nonCumulative(frames: readonly Frame[]): readonly Frame[] {
+  const labelsOf = ({ fields }: Frame): LabelSet => fields[1]!.labels
+  if (!frames.every((frame) => 'le' in labelsOf(frame))) return frames
+  const boundOf = (frame: Frame): number => numberOf(labelsOf(frame)['le']!)!
+  return [...Map.groupBy(frames, (frame) => seriesText(labelsOf(frame), new Set(['le']))).values()].flatMap((buckets) =>
+    buckets
+      .sort((a, b) => boundOf(a) - boundOf(b))
+      .map(({ ref, fields: [time, own] }, at) => {
+        const below = buckets[at - 1]?.fields[1]!.values ?? []
+        const values = own!.values.map((count, i) => (count === null ? null : Math.max(0, Number(count) - Number(below[i] ?? 0))))
+        return { ref, fields: [time!, { ...own!, values, legend: own!.labels['le']! }] }
+      }),
+  )
 }
 
 /** Converts native histograms of all series to a frame for each bucket, with the upper bound as its name. */
@@ -78,9 +125,9 @@ function pointsOf(
   return [points.map(([seconds]) => Math.round(seconds * 1000)), points.map(([, text]) => numberOf(text))]
 }
 
-/** A table with a row for each sample, and a column for each label. */
+/** A table with a row for each sample in the order of time, and a column for each label. */
 function tableOf({ query }: PanelRequest, series: readonly WireSeries[], times: readonly number[], valueName: string): Frame {
-  const labels = [...new Set(series.flatMap(({ metric }) => Object.keys(metric)))].sort()
+  const labels = [...new Set(series.flatMap(({ metric }) => Object.keys(metric).sort()))]
   const [when, values]: [Cell[], Cell[]] = [[], []]
   const columns = labels.map((): Cell[] => [])
   for (const one of series) {
@@ -92,10 +139,11 @@ function tableOf({ query }: PanelRequest, series: readonly WireSeries[], times: 
       for (const [at, label] of labels.entries()) columns[at]!.push(one.metric[label] ?? '')
     }
   }
+  const order = when.map((_, i) => i).sort((a, b) => Number(when[a]) - Number(when[b]))
   const field = (name: string, kind: Field['kind'], found: readonly Cell[]): Field => ({
     name,
     kind,
-    values: found,
+    values: order.map((i) => found[i]!),
     labels: {},
     legend: '',
   })
@@ -124,10 +172,20 @@ export function legendOf({ expr, legend }: Pick<PanelRequest, 'expr' | 'legend'>
 
 /** The name of a column or line. If a frame has equal names, they are numbered, as overrides expect. */
 export function nameOf(field: Field, frame: Frame): string {
-  if (field.legend !== '') return field.legend
-  const same = frame.fields.filter(({ name, legend }) => name === field.name && legend === '')
+  if (field.title || field.legend) return field.title || field.legend
+  const labels = Object.entries(field.labels).sort(([a], [b]) => (a < b ? -1 : 1))
+  if (labels.length > 0) {
+    const hasOneLabel = frame.fields.every((one) => Object.keys(one.labels).every((name) => name === labels[0]![0]))
+    const text = hasOneLabel ? labels[0]![1] : `{${labels.map(([name, value]) => `${name}="${value}"`).join(', ')}}`
+    if (text !== '') return field.name === 'Value' ? text : `${field.name} ${text}`
+  }
+  const same = frame.fields.filter(({ name }) => name === field.name)
   return same.length > 1 ? `${field.name} ${same.indexOf(field) + 1}` : field.name
 }
+
+/** Whether one of the names is the field's shown or original name. Older files call the values of every metric `Value`. */
+export const isNamed = (names: readonly string[], field: Field, frame: Frame): boolean =>
+  names.includes(field.name) || names.includes(nameOf(field, frame)) || (names.includes('Value') && field.name === field.labels['__name__'])
 
 /** Joins frames for a graph, whose lines need a common column of times. If queries have different steps, missing points are `undefined`. */
 export function joined(frames: readonly Frame[]): Readonly<{

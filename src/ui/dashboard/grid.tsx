@@ -56,8 +56,8 @@ export function Panels(props: PanelsProps) {
     return () => watch.disconnect()
   }, [])
   // The editor shows repeated panels once, because only the first has a place in the file
-  const copiesMax = toolsOf === null ? Infinity : 1
-  const { sections, isCut } = useMemo(() => arranged(dashboard.panels, scope, copiesMax), [dashboard, scope, copiesMax])
+  const isEdited = toolsOf !== null
+  const { sections, isCut } = useMemo(() => arranged(dashboard.panels, scope, isEdited), [dashboard, scope, isEdited])
   const { marks, gaps } = usePageMarks(shown, hasMarks)
   const scrapeMs = durationMs(dashboard.scrapeInterval) ?? 15_000
   const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs)
@@ -90,7 +90,7 @@ export function Panels(props: PanelsProps) {
           <Problem text={`This dashboard has no panel "${viewed}". The parameter panelId chooses one.`} />
         ) : (
           sections.map((section) => (
-            <Row key={`${section.key} ${section.row?.title}`} section={section} scope={scope} isEdited={toolsOf !== null}>
+            <Row key={`${section.key} ${section.row?.title}`} section={section} scope={scope} isEdited={isEdited}>
               {(isOpen) =>
                 isOpen &&
                 section.panels.map((placed) => (

@@ -10,7 +10,7 @@ export type Row = Readonly<{
   value: string
   name?: string
   timeMs?: number
-  cells: readonly Readonly<{ name: string; text: string }>[]
+  cells: readonly Readonly<{ name: string; originalName?: string; text: string }>[]
   labels: Readonly<Record<string, string>>
 }>
 
@@ -22,7 +22,7 @@ export function ofRow(template: string, { value, name, timeMs, cells, labels }: 
     .replace(/\$\{__value\.time(?::\w+)?\}/g, () => String(timeMs ?? ''))
     .replace(/\$\{__data\.fields(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?:\.\w+)?(?::\w+)?\}/g, (_, a?: string, b?: string) => {
       const name = a ?? b ?? ''
-      return text((cells.find((cell) => cell.name === name) ?? cells[Number(name)])?.text)
+      return text((cells.find((cell) => cell.name === name || cell.originalName === name) ?? cells[Number(name)])?.text)
     })
     .replace(/\$\{__field\.labels(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?::\w+)?\}/g, (_, a?: string, b?: string) =>
       text(labels[a ?? b ?? '']),

@@ -2,11 +2,11 @@
 import type { PanelData, QueryData } from '../../../protocols/http/dashboards.ts'
 import { filtered } from './variables/filters.ts'
 import { stepsOf, stepVariables } from './steps.ts'
-import { durationMs, timeOf } from '../time/times.ts'
-import { inExpression, readable, type Scope } from './variables/variables.ts'
+import { durationMs, timeOf, zoneOffsetMs } from '../time/times.ts'
+import { inExpression, inSettings, readable, type Scope } from './variables/variables.ts'
 
-/** `isRelative`: the range ends now, and moves with the time. */
-export type Shown = Readonly<{ startMs: number; endMs: number; isRelative: boolean }>
+/** `isRelative`: the range moves with the time. `nowMs`: when it was resolved, if that is not its end. */
+export type Shown = Readonly<{ startMs: number; endMs: number; isRelative: boolean; nowMs?: number }>
 export type PanelRequest = Readonly<{
   query: QueryData
   expr: string
@@ -20,17 +20,19 @@ export type PanelRequest = Readonly<{
 
 /**
  * The time range of a panel, which may differ from that of the page: the last hour, or the day before.
- * As in Grafana, a panel's own range only applies if the page's range ends now.
+ * As in Grafana, a panel's own range only applies if the page's range is relative.
  */
 export function timeOfPanel({ timeFrom, timeShift }: Pick<PanelData, 'timeFrom' | 'timeShift'>, page: Shown, scope: Scope): Shown {
-  const own = readable(timeFrom, scope).trim()
-  const length =
-    own === '' || !page.isRelative
-      ? null
-      : (durationMs(own) ?? (own.startsWith('now') ? page.endMs - (timeOf(own, page.endMs, false) ?? page.endMs) : null))
-  const shift = durationMs(readable(timeShift, scope)) ?? 0
-  const endMs = page.endMs - shift
-  return { startMs: length === null || length <= 0 ? page.startMs - shift : endMs - length, endMs, isRelative: page.isRelative }
+  const [own, shift] = [timeFrom, timeShift].map((text) => inSettings(text, scope).trim()) as [string, string]
+  const { nowMs = page.endMs, isRelative } = page
+  const ownStartMs = own === '' || !isRelative ? nowMs : before(nowMs, own, false)
+  const [startMs, endMs] = ownStartMs < nowMs ? [ownStartMs, nowMs] : [page.startMs, page.endMs]
+  return { startMs: before(startMs, shift, false), endMs: before(endMs, shift, true), isRelative }
+}
+
+/** @param distance such as `1d/d`, `1h30m` or `now/w`. */
+function before(ms: number, distance: string, isEnd: boolean): number {
+  return timeOf(distance.startsWith('now') ? distance : `now-${distance}`, ms, isEnd) ?? ms - (durationMs(distance) ?? 0)
 }
 
 export function requestsOf(panel: PanelData, page: Shown, widthPx: number, scrapeMs: number, scope: Scope): readonly PanelRequest[] {
@@ -48,13 +50,17 @@ export function requestsOf(panel: PanelData, page: Shown, widthPx: number, scrap
         scrapeMs,
       })
       const { stepMs } = steps
-      const all = { ...scope, ...stepVariables(steps, rangeMs) }
-      const request = { query, expr: filtered(inExpression(query.expr, all), scope), legend: readable(query.legend, all) }
-      const start = Math.floor(startMs / stepMs) * stepMs
+      const all = { ...scope, __from: String(startMs), __to: String(endMs), ...stepVariables(steps, rangeMs) }
+      const request = {
+        query,
+        expr: filtered(inExpression(query.expr, all), scope, panel.sectionVariables),
+        legend: readable(query.legend, all),
+      }
+      // Steps of a day begin at midnight in the page's time zone
+      const offsetMs = zoneOffsetMs(endMs)
+      const aligned = (ms: number): number => Math.floor((ms + offsetMs) / stepMs) * stepMs - offsetMs
       return [
-        ...(query.isRange
-          ? [{ ...request, kind: 'range' as const, startMs: start, endMs: Math.floor(endMs / stepMs) * stepMs, stepMs }]
-          : []),
+        ...(query.isRange ? [{ ...request, kind: 'range' as const, startMs: aligned(startMs), endMs: aligned(endMs), stepMs }] : []),
         ...(query.isInstant ? [{ ...request, kind: 'instant' as const, startMs: endMs, endMs, stepMs }] : []),
       ]
     })

@@ -12,7 +12,7 @@ import { Previous } from '../parts/load-boundary.tsx'
 import { SwitchedOff } from '../parts/switched-off.tsx'
 import { nowMs, whileVisible, useNow } from '../server/clock.ts'
 import { useOutage } from '../server/outage.ts'
-import { zoneNamed, clockText } from '../text.ts'
+import { zoneNamed, clockText, setDashboardCalendar, zoneText } from '../text.ts'
 import { resolveRange, useTimeRange, type TimeRange } from '../time/range.ts'
 import { TimePicker } from '../time/time-picker.tsx'
 import { durationMs } from '../time/times.ts'
@@ -47,13 +47,14 @@ function set(values: Readonly<Record<string, string | readonly string[] | null>>
 }
 
 export function Dashboard({ dashboard, parameters, action, editor }: Props) {
+  useMemo(() => setDashboardCalendar(parameters.get('uid') ?? '', dashboard.calendar), [dashboard])
   const leaveKiosk = (): void => set({ kiosk: null })
   const mode = useDisplayMode(parameters, leaveKiosk)
   // Wall displays and embedded panels show what their address says
   const [range, setRange] = useTimeRange(dashboard, mode === '')
   const { from, to } = range
   const refresh = parameters.get('refresh') ?? dashboard.refresh
-  const { shown, loadedAtMs, again } = useShownTime(range, refresh)
+  const { shown, loadedAtMs, again } = useShownTime(range, refresh, dashboard)
   useEffect(() => loadFirstBodies(dashboard.panels), [dashboard])
   useEffect(() => {
     const before = document.title
@@ -83,6 +84,8 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const menu = { dashboard, link, hasMarks, setMarks: (isOn: boolean) => set({ marks: isOn ? null : 'false' }) }
   const viewed = (mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''
   const zone = parameters.get('timezone') ?? ''
+  // The viewer has not chosen the zone of the file, and would take the times for local ones
+  const aside = [mode === 'kiosk' && choices, dashboard.calendar.zone && `Times are in ${zoneText()}`].filter(Boolean).join(', ')
   return (
     <>
       <div class={styles.top} data-mode={mode} data-editing={editor !== undefined || undefined} data-full-width data-undimmed>
@@ -91,7 +94,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
             <PageHeader
               title={<span title={dashboard.description || dashboard.title}>{dashboard.title}</span>}
               parent={mode === '' ? { link: 'dashboards', name: 'All dashboards' } : undefined}
-              aside={mode === 'kiosk' && <span class={styles.choices}>{choices}</span>}
+              aside={aside !== '' && <span class={styles.choices}>{aside}</span>}
             />
             {hasControls && (
               <div class={styles.controls}>
@@ -142,6 +145,7 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
       )}
       {shown.isRelative && !durationMs(refresh) && <Age sinceMs={loadedAtMs} />}
       {zone !== '' && zoneNamed(zone) === null && <Notice>There is no time zone "{zone.slice(0, 100)}", so your own is used.</Notice>}
+      {dashboard.missing && <Notice>{dashboard.missing}</Notice>}
       {state?.problems.map((text) => (
         <Problem key={text} text={text} />
       ))}
@@ -181,7 +185,7 @@ function summaryOf(held: readonly Held[]) {
 }
 
 /** The range in milliseconds. A relative range moves on with each refresh. */
-function useShownTime({ from, to }: TimeRange, refresh: string) {
+function useShownTime({ from, to }: TimeRange, refresh: string, { nowDelay, calendar }: DashboardData) {
   const [loadedAtMs, setLoadedAt] = useState(nowMs)
   const again = (): void => setLoadedAt(nowMs())
   useEffect(again, [from, to])
@@ -189,7 +193,12 @@ function useShownTime({ from, to }: TimeRange, refresh: string) {
     const everyMs = durationMs(refresh) ?? 0
     return everyMs > 0 ? whileVisible(Math.max(1_000, everyMs), again) : undefined
   }, [refresh])
-  return { shown: useMemo(() => resolveRange({ from, to }, loadedAtMs), [from, to, loadedAtMs]), loadedAtMs, again }
+  const end = to === 'now' && nowDelay ? `now-${nowDelay}` : to
+  const shown = useMemo(
+    () => ({ ...resolveRange({ from, to: end }, loadedAtMs), nowMs: loadedAtMs }),
+    [from, end, loadedAtMs, JSON.stringify(calendar)],
+  )
+  return { shown, loadedAtMs, again }
 }
 
 /** A dashboard that does not refresh still says "now" in its time range. */

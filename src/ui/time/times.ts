@@ -1,5 +1,6 @@
 // Reads times as Grafana writes them: `now-6h`, `now/d`, milliseconds, ISO; and durations with one or several units.
-import { readTime, timeText } from '../text.ts'
+import { dateMath } from '../../../protocols/http/dashboard-syntax.ts'
+import { pageCalendar, timeText } from '../text.ts'
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5, M: 2592e6, y: 31536e6 }
 
@@ -45,6 +46,8 @@ export function timeOf(text: string, nowMs: number, isEnd: boolean): number | nu
 function parseTime(text: string, nowMs: number, isEnd: boolean): number {
   const trimmed = text.trim()
   if (/^-?\d{9,}$/.test(trimmed)) return Number(trimmed)
+  const [date, steps] = trimmed.split('||')
+  if (steps !== undefined) return parseTime(`now${steps}`, parseTime(date!, nowMs, isEnd), isEnd)
   if (!trimmed.startsWith('now')) {
     return Date.parse(
       /^\d{4}-\d\d-\d\d( \d\d:\d\d(:\d\d)?)?$/.test(trimmed)
@@ -52,27 +55,33 @@ function parseTime(text: string, nowMs: number, isEnd: boolean): number {
         : trimmed,
     )
   }
-  const steps = trimmed.slice(3)
-  if (!/^([-+]\d*[smhdwMy]|\/f?[smhdwMy])*$/.test(steps)) return NaN
+  const math = trimmed.slice(3).replace(/\s/g, '')
+  if (!dateMath.test(math)) return NaN
   let ms = nowMs
-  // Near midnight after a change of the clocks, 24 hours ago is not yesterday
-  const countsDays = steps.includes('/')
-  for (const [step, sign, count, unit] of steps.matchAll(/([-+/])f?(\d*)([smhdwMy])/g)) {
-    if (step.startsWith('/')) ms = edgeOf(ms, unit!, isEnd)
-    else ms = moved(ms, (sign === '-' ? -1 : 1) * Number(count === '' ? 1 : count), unit!, countsDays)
-  }
+  // A day has 24 hours in Prometheus, but not always in Grafana. And after a change of the clocks, 24 hours ago may not be yesterday
+  const countsDays = pageCalendar().isOfDashboard || math.includes('/')
+  for (const [, sign, count, fiscal, unit] of math.matchAll(/([-+/])(\d*)(f?)(\w)/g))
+    ms = sign === '/' ? edgeOf(ms, unit!, isEnd, fiscal !== '') : moved(ms, Number(sign! + (count || '1')), unit!, countsDays)
   return ms
 }
+
+/** How far the clocks of the chosen time zone are ahead of UTC at this time. */
+export const zoneOffsetMs = (ms: number): number =>
+  Date.parse(`${timeText(ms).replace(' ', 'T')}Z`) - Math.floor(Math.trunc(ms) / 1000) * 1000
 
 /** Applies `change` to the calendar and clock of the chosen time zone, which it gets as the UTC fields of a date. */
 function onCalendar(ms: number, change: (at: Date) => void): number {
   if (!(Math.abs(ms) < 1e14)) return ms
-  const at = new Date(Date.parse(`${timeText(ms).replace(' ', 'T')}Z`) + (ms % 1000))
+  const at = new Date(ms + zoneOffsetMs(ms))
   change(at)
-  return (readTime((at.toJSON() ?? '').slice(0, 19)) ?? NaN) + at.getUTCMilliseconds()
+  const localMs = at.getTime()
+  if (!(localMs >= timeMsMin && localMs <= timeMsMax)) return NaN
+  // A time that a change of the clocks repeats keeps its offset. One that is skipped has the offset from before the change
+  const offsets = [-1, 1].map((days) => zoneOffsetMs(localMs + days * unitMs['d']!))
+  return localMs - ([zoneOffsetMs(ms), ...offsets].find((offset) => zoneOffsetMs(localMs - offset) === offset) ?? offsets[0]!)
 }
 
-const monthsOf: Readonly<Record<string, number>> = { M: 1, y: 12 }
+const monthsOf: Readonly<Record<string, number>> = { M: 1, Q: 3, y: 12 }
 
 /** @param countsDays whether days and weeks are those of the calendar, and not multiples of 24 hours. */
 function moved(ms: number, count: number, unit: string, countsDays: boolean): number {
@@ -88,17 +97,17 @@ function moved(ms: number, count: number, unit: string, countsDays: boolean): nu
 }
 
 /** Beginning or end of the minute, day, … in the chosen time zone. */
-function edgeOf(ms: number, unit: string, isEnd: boolean): number {
-  if (unit === 's' || unit === 'm') {
-    const start = Math.floor(ms / unitMs[unit]!) * unitMs[unit]!
+function edgeOf(ms: number, unit: string, isEnd: boolean, isFiscal: boolean): number {
+  if (!(Math.abs(ms) < 1e14)) return ms
+  if ('smh'.includes(unit)) {
+    const start = ms - ((ms + zoneOffsetMs(ms)) % unitMs[unit]!)
     return isEnd ? start + unitMs[unit]! - 1 : start
   }
+  const { weekStart, fiscalMonth } = pageCalendar()
   const edge = onCalendar(ms, (at) => {
-    at.setUTCMinutes(0, 0, 0)
-    if (unit !== 'h') at.setUTCHours(0)
-    if (unit === 'w') at.setUTCDate(at.getUTCDate() - ((at.getUTCDay() + 6) % 7))
-    if (unit === 'M' || unit === 'y') at.setUTCDate(1)
-    if (unit === 'y') at.setUTCMonth(0)
+    at.setUTCHours(0, 0, 0, 0)
+    if (unit === 'w') at.setUTCDate(at.getUTCDate() - ((at.getUTCDay() + 7 - weekStart) % 7))
+    if (unit in monthsOf) at.setUTCMonth(at.getUTCMonth() - ((at.getUTCMonth() + 12 - (isFiscal ? fiscalMonth : 0)) % monthsOf[unit]!), 1)
     if (isEnd && unit in monthsOf) at.setUTCMonth(at.getUTCMonth() + monthsOf[unit]!)
     else if (isEnd) at.setTime(at.getTime() + unitMs[unit]!)
   })

@@ -45,7 +45,7 @@ export function Editor({ uid, parameters, close }: Props) {
   const { data } = draft
   // Selecting a panel must not draw the dashboard again
   const dashboard = useMemo(() => data?.dashboard, [data?.version])
-  const sections = useMemo(() => arranged(dashboard?.panels ?? [], {}).sections, [dashboard])
+  const sections = useMemo(() => arranged(dashboard?.panels ?? [], {}, true).sections, [dashboard])
   const PanelSheet = useLater(data !== null, async () => (await import('./panel-sheet.tsx')).PanelSheet)
   const DashboardSheet = useLater(sheet === 'dashboard', async () => (await import('./dashboard-sheet.tsx')).DashboardSheet)
   const RowSheet = useLater(typeof sheet === 'number', async () => (await import('./row-sheet.tsx')).RowSheet)

@@ -23,7 +23,7 @@ export function RowSheet({ draft, row, rows, select, close }: Props) {
     // Sections without a title may have come or gone
     void draft
       .settled()
-      .then((isMoved) => isMoved && select(titledRows(arranged(draft.data!.dashboard.panels, {}).sections)[at + step]?.index ?? to))
+      .then((isMoved) => isMoved && select(titledRows(arranged(draft.data!.dashboard.panels, {}, true).sections)[at + step]?.index ?? to))
   }
   const remove = (keepsPanels: boolean): void => {
     draft.apply({ kind: 'removeRow', row, keepsPanels })

@@ -1,7 +1,7 @@
 // The content of a panel. The code for each kind of panel is loaded when the first of its panels comes into view.
 import type { ComponentType } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { PanelKind } from '../../../../protocols/http/dashboards.ts'
+import type { PanelData, PanelKind } from '../../../../protocols/http/dashboards.ts'
 import type { PanelAnswer } from './data.ts'
 import type { Shown } from '../queries.ts'
 import { Message } from './message.tsx'
@@ -50,6 +50,15 @@ export function useBody(kind: PanelKind, isWanted: boolean): Body | null {
   }, [isWanted, kind])
   return body
 }
+
+/**
+ * Whether the panel shows a text of its own, such as `DOWN`, for an empty result. A failed query is no such result. Grafana gave all
+ * old stats the text `N/A`, which says less than the reason why there is no data.
+ */
+export const mapsNoData = ({ kind, field }: PanelData, { problems }: PanelAnswer): boolean =>
+  ['stat', 'gauge', 'bars'].includes(kind) &&
+  problems.length === 0 &&
+  (field.mappings ?? []).some((one) => one.kind === 'special' && one.match.startsWith('null') && (one.text !== 'N/A' || one.color !== ''))
 
 /** Kinds of panels without queries. */
 export const hasNoQueries = (kind: PanelKind): boolean => ['text', 'alerts', 'dashboards', 'none', 'row'].includes(kind)

@@ -4,13 +4,12 @@ import type { PanelData } from '../../../../protocols/http/dashboards.ts'
 import { isPassing, messageOf, gapsIn } from '../../server/api.ts'
 import { type Loaded, useLoadState } from '../../server/load.ts'
 import { useReportedAnswer } from '../editor-slots.ts'
-import { framesOf, type Frame } from '../frames.ts'
-import { itemsOf, type Item } from '../fields.ts'
-import { settlePatterns } from '../patterns/patterns.ts'
+import type { Frame } from '../frames.ts'
+import type { Item } from '../fields.ts'
 import { requestsOf, type PanelRequest, type Shown } from '../queries.ts'
-import { responseOf, type QueryResponse } from '../requests.ts'
+import { responseOf } from '../requests.ts'
 import { timesFor } from '../variables/state.ts'
-import type { Scope } from '../variables/variables.ts'
+import { inSettings, namesIn, type Scope } from '../variables/variables.ts'
 
 export type PanelAnswer = Readonly<{
   requests: readonly PanelRequest[]
@@ -40,12 +39,20 @@ export function usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }:
     [panel],
   )
   const load = async (signal: AbortSignal): Promise<PanelAnswer> => {
-    const results = await Promise.allSettled(requests.map((one) => responseOf(one, signal)))
+    const responses = Promise.allSettled(requests.map((one) => responseOf(one, signal)))
+    const [results, { preparedFrames }] = await Promise.all([responses, import('./prepare.ts')])
     signal.throwIfAborted()
     const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
     // While the server cannot be reached, the previous data stays
     if (failures.some(isPassing)) throw failures.find(isPassing)
-    return { ...(await prepared(panel, requests, results)), problems: [...new Set(failures.map(messageOf))] }
+    const answers = results.flatMap((result, i) => (result.status === 'fulfilled' ? [{ request: requests[i]!, ...result.value }] : []))
+    return {
+      ...(await preparedFrames(panel, answers)),
+      requests,
+      isCut: answers.some(({ warnings }) => warnings.some((text) => text.includes('truncated'))),
+      gaps: [...new Set(answers.flatMap(({ warnings }) => gapsIn(warnings)))],
+      problems: [...new Set(failures.map(messageOf))],
+    }
   }
   const loaded = useLoadState(`${time} ${settings}`, load, {
     subject: JSON.stringify(requestsFor(anyRange, 100).map(({ expr }) => expr)),
@@ -56,22 +63,12 @@ export function usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }:
   return loaded
 }
 
-async function prepared(
-  panel: PanelData,
-  requests: readonly PanelRequest[],
-  results: readonly PromiseSettledResult<QueryResponse>[],
-): Promise<Omit<PanelAnswer, 'problems'>> {
-  const hasSeveral = requests.filter(({ query }) => query.format === 'table').length > 1
-  const answers = results.flatMap((result, i) => (result.status === 'fulfilled' ? [{ request: requests[i]!, ...result.value }] : []))
-  const raw = answers.flatMap(({ request, data }) => framesOf(request, data, hasSeveral))
-  const isCut = answers.some(({ warnings }) => warnings.some((text) => text.includes('truncated')))
-  const gaps = [...new Set(answers.flatMap(({ warnings }) => gapsIn(warnings)))]
-  // Few panels have transformations, so their code is no part of the first load
-  const tables = panel.transformations.length > 0 ? await import('../transformations/tables.ts') : null
-  for (;;) {
-    const frames = tables?.transformed(raw, panel.transformations) ?? raw
-    const items = itemsOf(panel, frames)
-    // A pattern that runs in the worker may not have its result yet
-    if (!(await settlePatterns())) return { requests, frames, untransformed: raw, items, gaps, isCut }
-  }
+/** The panel with the values of variables in its transformations and in the settings of its fields. */
+export function usePanelWithValues(panel: PanelData, scope: Scope): PanelData {
+  const names = useMemo(() => [...new Set(namesIn(JSON.stringify([panel.transformations, panel.field, panel.overrides])))], [panel])
+  const values = JSON.stringify(inSettings(names.map((name) => `$${name}`), scope)) // prettier-ignore
+  return useMemo(() => {
+    const { transformations, field, overrides } = panel
+    return names.length === 0 ? panel : { ...panel, ...inSettings({ transformations, field, overrides }, scope) }
+  }, [panel, values])
 }

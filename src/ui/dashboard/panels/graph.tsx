@@ -15,7 +15,7 @@ import type { Pointer } from '../../graphs/tooltip-card.tsx'
 import type { PanelProps } from './props.ts'
 import { drawThresholds } from './thresholds.ts'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
-import { withUnit } from '../units.ts'
+import { valueText } from '../fields.ts'
 
 /** `at` is the index of the time under the pointer, and `near` that of the nearest line. */
 type Pointed = Readonly<{ at: number; near: number | null; pointer: Pointer }>
@@ -139,7 +139,7 @@ function Values({ drawn: { lines, times }, pointed, marks }: Readonly<{ drawn: L
       rows={shown.map(({ line: { color, item }, i, value }) => ({
         color,
         name: item.shortName,
-        value: withUnit(value, item.display.unit, item.display.decimals),
+        value: valueText(value, item.display),
         isNearest: i === pointed.near,
       }))}
       notes={[...(rows.length > pointedMax ? [`${rows.length - pointedMax} more`] : []), ...eventsAt(marks, times, pointed.at)]}

@@ -6,7 +6,7 @@ import { choiceOf, Linked, type Linking } from './data-links.tsx'
 import { legendOrderOf, nameColumn, sortedIndexes, type LegendOrder } from './legend-order.ts'
 import type { Line } from './lines.ts'
 import { reduced } from '../reduce.ts'
-import { withUnit } from '../units.ts'
+import { figureOf, valueText } from '../fields.ts'
 import { Button } from '../../design/button.tsx'
 import { Icon } from '../../design/icon.tsx'
 import styles from './panel-legend.module.css'
@@ -108,11 +108,13 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
             )}
           </span>
           {figures.map((calc) => {
-            const value = reduced(item.field.values, calc)
+            const value = figureOf(item, calc)
             return (
               <b key={calc}>
                 {!isTable && <span class="quiet">{nameOf(calc)} </span>}
-                {typeof value === 'number' ? withUnit(value, item.display.unit, item.display.decimals) : '–'}
+                {value === null
+                  ? '–'
+                  : valueText(value, calc === 'diffperc' ? { unit: 'percent' } : /count/i.test(calc) ? {} : item.display)}
               </b>
             )
           })}

@@ -35,7 +35,13 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
   const totals = new Map<string, Float64Array>()
   const shown = fields.flatMap(({ field }, at) => {
     const item = numbers.get(field)
-    return item === undefined || item.display.isHidden === true ? [] : [{ item, values: columns[at]! }]
+    if (item === undefined || item.display.isHidden === true) return []
+    return [
+      {
+        item,
+        values: item.display.isConstant === true ? new Array<Cell>(times.length).fill(reduced(field.values, 'firstNotNull')) : columns[at]!,
+      },
+    ]
   })
   /** Negative values are stacked downwards, separately from positive ones. */
   const groupOf = ({ display }: Item, values: readonly (Cell | undefined)[]): string => {

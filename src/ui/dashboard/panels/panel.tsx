@@ -10,10 +10,10 @@ import { later } from '../later.tsx'
 import type { LinkChoice, Linking } from './data-links.tsx'
 import { Message } from './message.tsx'
 import styles from './panel-frame.module.css'
-import { hasNoQueries, hasNoNumbers, isEmpty, useBody, WhyEmpty } from './body.tsx'
+import { hasNoQueries, hasNoNumbers, isEmpty, mapsNoData, useBody, WhyEmpty } from './body.tsx'
 import type { PanelProps } from './props.ts'
 import { useInView } from '../in-view.ts'
-import { usePanelAnswer, type PanelAnswer } from './data.ts'
+import { usePanelAnswer, usePanelWithValues, type PanelAnswer } from './data.ts'
 import { timeOfPanel, titleOf, type Shown } from '../queries.ts'
 import type { Placed } from '../arrange.ts'
 import { useMarksOfPanel, type AnnotationMarks } from '../annotations.ts'
@@ -58,8 +58,9 @@ const nothing: PanelAnswer = { requests: [], frames: [], items: [], problems: []
 
 export function Panel(props: Props) {
   const { placed, shown, scope: page, scrapeMs, pageWidthPx, zoom, marks, annotations, time, view, link, isOffline, isAlone } = props
-  const { panel, place, key } = placed
+  const { place, key } = placed
   const scope = { ...page, ...placed.scope }
+  const panel = usePanelWithValues(placed.panel, scope)
   const { place: element, isInView } = useInView()
   const wasSeen = useRef(false)
   wasSeen.current ||= isInView
@@ -146,7 +147,7 @@ export function Panel(props: Props) {
         <LoadBoundary of={[loaded]} />
       ) : found === null || Body === null ? (
         wasSeen.current && <p class={classes(styles.loading, 'late')}>Loading …</p>
-      ) : !hasNoQueries(panel.kind) && isEmpty(found) ? (
+      ) : !hasNoQueries(panel.kind) && isEmpty(found) && !mapsNoData(panel, found) ? (
         found.problems.length === 0 &&
         (panel.queries.length === 0 ? (
           <Message title="No query" />

@@ -2,13 +2,15 @@
 import { Link } from 'lucide'
 import { Icon } from '../../design/icon.tsx'
 import { largest } from '../../graphs/extremes.ts'
-import { rangeOf, shownValue, singlesOf, type Single } from '../fields.ts'
+import { rangesOf, shownValue, singlesOf } from '../fields.ts'
 import { inkOn, ratios, visible } from '../colors.ts'
 import { cellsOf, fontSizeOf, nameWithin, stackedHeight, useSize } from './cells.ts'
 import { choiceOf, Linked } from './data-links.tsx'
 import styles from './panel-values.module.css'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
+import { reduced, type Cell } from '../reduce.ts'
+import { withUnit } from '../units.ts'
 import { lengthOf, ValueText } from './value-text.tsx'
 
 /** From this size on, bold text needs less contrast, and so keeps a brighter colour. */
@@ -19,20 +21,13 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
   const { place, size } = useSize()
   const { singles, count } = singlesOf(panel, answer.frames)
-  const { orientation, colorMode = 'value', graphMode = 'area', textMode = 'auto' } = panel.options
+  const { orientation, colorMode = 'value', graphMode = 'area', textMode = 'auto', showsChange = false } = panel.options
   const isFilled = colorMode.startsWith('background')
-  const showsName = textMode === 'value_and_name' || (textMode === 'auto' && singles.length > 1)
+  const showsName = textMode === 'value_and_name' || (textMode === 'auto' && (singles.length > 1 || panel.field.displayName !== undefined))
+  const rangeOf = rangesOf(answer.items)
   const stats = singles.map((single) => {
     const { value, item } = single
-    const { text, color } = shownValue(
-      value,
-      item.display,
-      rangeOf(item.display, [item.field]),
-      item.index,
-      colors.theme,
-      1,
-      item.field.kind,
-    )
+    const { text, color } = shownValue(value, item.display, rangeOf(item), item.index, colors.theme, 1, item.field.kind)
     const large = textMode === 'name' ? single.shortName : textMode === 'none' ? '' : text
     return { ...single, text: large.slice(0, 300), color: colorMode === 'none' ? '' : color }
   })
@@ -41,8 +36,10 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const cell = cellsOf(size, stats.length, 2.2, { width: isList ? Infinity : 72, height: showsName && !isList ? 44 : 24 })
   const room = isList
     ? { ...cell, width: cell.width / 2 }
-    : { width: cell.width - (isFilled ? 8 : 0), height: cell.height - (showsName ? namePx : 0) }
+    : { width: cell.width - (isFilled ? 8 : 0), height: cell.height - (Number(showsName) + Number(showsChange)) * namePx }
   const fontPx = fontSizeOf(room, largest(stats.map(({ text }) => lengthOf(text))))
+  const isScrolled =
+    size.height > 0 && stats.length > cell.columns && (Math.ceil(stats.length / cell.columns) - 0.5) * cell.height > size.height
   const style = {
     '--columns': String(cell.columns),
     '--cell': `${Math.floor(cell.height)}px`,
@@ -73,6 +70,7 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
                   {text === '' && item.display.links !== undefined ? <Icon of={Link} /> : <ValueText text={text} />}
                 </Linked>
               </b>
+              {showsChange && <small>{changeText(item.field.values)}</small>}
               {graphMode === 'area' && !isList && room.height >= 48 && item.field.values.length > 2 && (
                 <Sparkline values={item.field.values} color={hasGround ? 'white' : visible(color || 'blue', colors.theme, ratios.area)} />
               )}
@@ -80,14 +78,20 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
           )
         })}
       </div>
+      {isScrolled && <p class={styles.more}>Scroll for all {stats.length} values</p>}
       {count > singles.length && <p class={styles.more}>{count - singles.length} more</p>}
     </>
   )
 }
 
+function changeText(values: readonly Cell[]): string {
+  const change = Number(reduced(values, 'diffperc'))
+  return values.length > 0 && Number.isFinite(change) ? `${change > 0 ? '+' : ''}${withUnit(change, 'percent')}` : ''
+}
+
 const [width, height] = [100, 30]
 
-function Sparkline({ values, color }: { values: Single['item']['field']['values']; color: string }) {
+function Sparkline({ values, color }: { values: readonly Cell[]; color: string }) {
   const numbers = values.flatMap((value, i) => (typeof value === 'number' && Number.isFinite(value) ? [[i, value] as const] : []))
   if (numbers.length < 2) return null
   let [low, high] = [Infinity, -Infinity]

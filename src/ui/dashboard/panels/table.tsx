@@ -1,13 +1,18 @@
 // Shows a table. Series without transformations become one table, with a row for each series: its labels and its newest value.
 import { ChevronDown, ChevronUp } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
+import { reducerTitle } from '../../../../protocols/http/dashboard-reducers.ts'
+import type { PanelData } from '../../../../protocols/http/dashboards.ts'
+import { eachField } from '../transformations/columns.ts'
 import { inkOn, ratios, visible, type Theme } from '../colors.ts'
-import { itemsOf, rangeOf, shownValue, type Item, type Range, type ShownValue } from '../fields.ts'
-import type { Field, Frame } from '../frames.ts'
+import { itemsOf, rangesOf, shownValue, valueText, type Item, type Range, type ShownValue } from '../fields.ts'
+import { nameOf, type Field, type Frame } from '../frames.ts'
 import { choiceOf, Linked, type LinkChoice, type Linking } from './data-links.tsx'
 import type { PanelProps } from './props.ts'
 import { reduced, type Cell } from '../reduce.ts'
-import { orderOf, transformations } from '../transformations/tables.ts'
+import { merged } from '../transformations/joins.ts'
+import { labelsToFields } from '../transformations/reshaping.ts'
+import { orderOf } from '../transformations/rows.ts'
 import { usePageColors } from '../theme-colors.ts'
 import { Button } from '../../design/button.tsx'
 import { Choice } from '../../design/choices.tsx'
@@ -20,30 +25,39 @@ const rowsStep = 100
 /** Cells up to this length stay on one line. */
 const unbrokenMax = 60
 
-function asTables(frames: readonly Frame[]): readonly Frame[] {
+function asTables({ transformations }: PanelData, frames: readonly Frame[]): readonly Frame[] {
+  // Grafana has a table for each series here, and shows one at a time
+  if (frames.length > 1 && transformations.some(({ id, options }) => id === 'labelsToFields' && options['mode'] !== 'rows'))
+    return merged(eachField(frames, (field, frame) => ({ ...field, legend: nameOf(field, frame) })))
   const isSeries = ({ fields }: Frame): boolean =>
     fields.length === 2 && fields[0]!.kind === 'time' && Object.keys(fields[1]!.labels).length > 0
   if (!frames.every(isSeries)) return frames
   const newest = frames.map((frame) => {
     // A series that has ended shows the time of its last sample
     const at = frame.fields[1]!.values.findLastIndex((value) => value !== null)
-    return { ...frame, fields: frame.fields.map((field) => ({ ...field, values: [field.values.at(at) ?? null], legend: '' })) }
+    return {
+      ...frame,
+      fields: frame.fields.map((field) => ({
+        ...field,
+        name: field.kind === 'time' ? field.name : 'Value',
+        values: [field.values.at(at) ?? null],
+      })),
+    }
   })
   // Columns that say nothing would push the values out of view
   const isCurrent = frames.every(({ fields }) => fields[1]!.values.at(-1) !== null)
   const isNeeded = ({ name, kind, values }: Field): boolean =>
     (kind === 'time' ? !isCurrent : name !== '__name__') || values.some((value) => value !== values[0])
-  return transformations['labelsToFields']!(newest, {}).map((table) => ({ ...table, fields: table.fields.filter(isNeeded) }))
+  const valueLast = (a: Field, b: Field): number => Number(a.kind === 'number') - Number(b.kind === 'number')
+  return merged(labelsToFields(newest, {})).map((table) => ({ ...table, fields: table.fields.filter(isNeeded).sort(valueLast) }))
 }
 
 export default function TablePanel({ panel, answer, linking }: PanelProps) {
-  const tables = useMemo(() => asTables(answer.frames), [answer])
-  const [chosen, choose] = useState(0)
+  const tables = useMemo(() => asTables(panel, answer.frames), [answer])
+  const [chosen, choose] = useState(panel.options.tableIndex ?? 0)
   const table = tables[Math.min(chosen, tables.length - 1)]
-  const items = useMemo(
-    () => (table === undefined ? [] : itemsOf(panel, [table]).filter(({ display }) => display.isHidden !== true)),
-    [table],
-  )
+  const columns = useMemo(() => (table === undefined ? [] : itemsOf(panel, [table])), [table])
+  const items = useMemo(() => columns.filter(({ display }) => display.isHidden !== true), [columns])
   const { sortBy, footer, hidesHeader = false } = panel.options
   const [sort, setSort] = useState(sortBy ?? { name: '', isDescending: false })
   const [rows, setRows] = useState(rowsStep)
@@ -57,7 +71,10 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
     () => (by === undefined ? Array.from({ length: count }, (_, i) => i) : orderOf(by.field.values, sort.isDescending)),
     [by, sort, count],
   )
-  const ranges = useMemo(() => new Map(items.map((item) => [item, rangeOf(item.display, [item.field])])), [items])
+  const ranges = useMemo(() => {
+    const rangeOf = rangesOf(columns)
+    return new Map(columns.map((item) => [item, rangeOf(item)]))
+  }, [columns])
   const cellOf = (item: Item, value: Cell) =>
     shownValue(
       value,
@@ -74,14 +91,9 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
       filtered.every((item) => matches(filters.get(item.name)!, cellOf(item, item.field.values[at] ?? null).text)),
     )
   }, [sorted, filters, items])
-  const totalOf = (item: Item, { fields, reducer }: NonNullable<typeof footer>): string => {
-    if (item.field.kind !== 'number' || (fields.length > 0 && !fields.includes(item.name))) return ''
-    const values = order.toSorted((a, b) => a - b).map((at) => item.field.values[at] ?? null)
-    return cellOf(item, reduced(values, reducer)).text
-  }
   const linksOf = (at: number, item: Item): LinkChoice =>
     choiceOf(item, item.field.values[at], {
-      cells: items.map(({ field, name }) => ({ name: field.legend === '' ? field.name : name, text: String(field.values[at] ?? '') })),
+      cells: columns.map(({ field, name }) => ({ name, originalName: field.name, text: String(field.values[at] ?? '') })),
     })
   const endsWithOnlyNumber = items.length > 1 && items.findIndex(({ field }) => field.kind === 'number') === items.length - 1
   return (
@@ -142,12 +154,12 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
               </tr>
             ))}
           </tbody>
-          {footer !== undefined && (
+          {(footer !== undefined || items.some(({ display }) => display.footer !== undefined)) && (
             <tfoot>
               <tr>
                 {items.map((item, i) => (
                   <td key={i} data-align={alignmentOf(item)}>
-                    {totalOf(item, footer)}
+                    {footerText(item, order, footer, i === 0)}
                   </td>
                 ))}
               </tr>
@@ -162,6 +174,24 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
       </div>
     </>
   )
+}
+
+/** The column's own reducers, or else that of the whole table. @param rows those that pass the filters. */
+function footerText(
+  { field, display, name }: Item,
+  rows: readonly number[],
+  footer: PanelData['options']['footer'],
+  isFirst: boolean,
+): string {
+  const values = rows.toSorted((a, b) => a - b).map((at) => field.values[at] ?? null)
+  // A count does not have the unit of its column
+  const textOf = (reducer: string): string =>
+    /count/i.test(reducer) ? String(reduced(values, reducer)) : valueText(reduced(values, reducer), { noValue: '', ...display }, field.kind)
+  const own = display.footer?.filter((reducer) => field.kind === 'number' || /count|first|last|values/i.test(reducer))
+  if (own !== undefined) return own.map((reducer) => `${reducerTitle(reducer)} ${textOf(reducer)}`).join(', ')
+  if (footer?.reducer === 'countAll') return isFirst ? `Count ${rows.length}` : ''
+  if (footer === undefined || field.kind !== 'number') return ''
+  return footer.fields.length === 0 || footer.fields.includes(name) || footer.fields.includes(field.name) ? textOf(footer.reducer) : ''
 }
 
 type CellProps = ShownValue & Readonly<{ item: Item; value: Cell; range: Range; links: LinkChoice | null; linking: Linking; theme: Theme }>

@@ -1,43 +1,10 @@
-// Transformations that calculate: grouping of rows, and new columns.
-import { isTimeSeries, nameOf, type Field, type Frame } from '../frames.ts'
-import { joinedBy } from './joins.ts'
+// The transformation `calculateField`, which adds columns.
+import { reducerTitle } from '../../../../protocols/http/dashboard-reducers.ts'
+import { isNamed, type Field, type Frame } from '../frames.ts'
+import { reduced } from '../reduce.ts'
+import { columnOf, isTime, numberAt, rowsOf, shownAs, type Transform } from './columns.ts'
+import { joinedByTime } from './joins.ts'
 import { boolean, number, record, text, texts, type Options } from './options.ts'
-import { reduced, type Cell } from '../reduce.ts'
-
-const plain = (name: string, values: readonly Cell[], kind: Field['kind'] = 'number'): Field => ({
-  name,
-  kind,
-  values,
-  labels: {},
-  legend: '',
-})
-
-/** @param rules by the name of a column: `groupby`, or `aggregate` with functions. */
-export function grouped(frames: readonly Frame[], rules: Options): readonly Frame[] {
-  return frames.flatMap((frame): readonly Frame[] => {
-    const all = frame.fields.map((field) => ({ field, name: nameOf(field, frame), rule: record(rules[nameOf(field, frame)]) }))
-    const by = all.filter(({ rule }) => rule['operation'] === 'groupby')
-    if (by.length === 0) return []
-    const rows = Array.from({ length: by[0]!.field.values.length }, (_, i) => i)
-    const groups = [...Map.groupBy(rows, (i) => JSON.stringify(by.map(({ field }) => field.values[i]))).values()]
-    return [
-      {
-        ...frame,
-        fields: [
-          ...by.map(({ field }) => ({ ...field, values: groups.map(([i]) => field.values[i!]!) })),
-          ...all
-            .filter(({ rule }) => rule['operation'] === 'aggregate')
-            .flatMap(({ field, name, rule }) =>
-              texts(rule['aggregations']).map(
-                (reducer) =>
-                plain(`${name} (${reducer})`, groups.map((group) => reduced(group.map((i) => field.values[i]!), reducer)), ['allValues', 'uniqueValues'].includes(reducer) ? 'string' : 'number'), // prettier-ignore
-              ),
-            ),
-        ],
-      },
-    ]
-  })
-}
 
 const operators: Readonly<Record<string, (a: number, b: number) => number>> = {
   '+': (a, b) => a + b,
@@ -47,65 +14,103 @@ const operators: Readonly<Record<string, (a: number, b: number) => number>> = {
   '%': (a, b) => a % b,
   '**': (a, b) => a ** b,
 }
-const functions: Readonly<Record<string, (value: number) => number>> = { abs: Math.abs, exp: Math.exp, ln: Math.log, floor: Math.floor, ceil: Math.ceil, round: Math.round } // prettier-ignore
+const functions: Readonly<Record<string, (value: number, total: number) => number>> = {
+  abs: Math.abs, exp: Math.exp, ln: Math.log, floor: Math.floor, ceil: Math.ceil, round: Math.round, percent: (value, total) => value / (total || 1),
+} // prettier-ignore
 
-/** Puts all frames into one, so that calculations can combine them: series by their times, and tables by the positions of their rows. */
-function combined(frames: readonly Frame[]): readonly Frame[] {
-  if (frames.length <= 1) return frames
-  if (frames.every(isTimeSeries)) return joinedBy(frames, '', 'outer')
-  return [{ ref: '', fields: frames.flatMap(({ fields }, i) => (i === 0 ? fields : fields.filter(({ kind }) => kind !== 'time'))) }]
+/** The fields with these names, or without names all numbers. */
+const inputsOf = (names: readonly string[], frame: Frame): readonly Field[] =>
+  frame.fields.filter((field) => (names.some((name) => name !== '') ? isNamed(names, field, frame) : field.kind === 'number'))
+
+const call = (name: string, argument: string): string => (argument === '' ? name : `${name}(${argument})`)
+
+/** One side of a binary operation: the name of a column, or a number. Older files have it as a plain text. */
+const sideOf = (side: unknown): string => text(side) || text(record(record(side)['matcher'])['options']) || text(record(side)['fixed'])
+
+function operandOf(side: unknown, frame: Frame): Field | undefined {
+  const constant = Number.parseFloat(sideOf(side))
+  const field = 'fixed' in record(side) && !('matcher' in record(side)) ? undefined : shownAs(sideOf(side), frame)
+  return field ?? (Number.isNaN(constant) ? undefined : columnOf('', rowsOf(frame), () => constant))
 }
 
-export function withCalculated(frames: readonly Frame[], options: Options): readonly Frame[] {
-  return combined(frames).map((frame) => {
-    const made = calculated(frame, options)
-    if (made === null) return frame
-    const kept = boolean(options['replaceFields']) ? frame.fields.filter(({ kind }) => kind === 'time') : frame.fields
-    return { ...frame, fields: [...kept, made] }
+function binary(frame: Frame, left: Field | undefined, leftName: string, { operator, right: side }: Options): Field | null {
+  const [sign, right] = [text(operator) || '+', operandOf(side, frame)]
+  if (left === undefined || right === undefined) return null
+  return columnOf(`${leftName} ${sign} ${sideOf(side)}`, rowsOf(frame), (i) => {
+    const result = operators[sign]!(numberAt(left, i), numberAt(right, i))
+    return Number.isNaN(result) && (left.values[i] === null || right.values[i] === null) ? null : result
   })
 }
 
-function calculated(frame: Frame, options: Options): Field | null {
-  const count = frame.fields[0]?.values.length ?? 0
-  const each = (value: (i: number) => Cell): readonly Cell[] => Array.from({ length: count }, (_, i) => value(i))
-  const alias = text(options['alias'])
-  const mode = text(options['mode'])
-  const find = (name: string): Field | undefined => frame.fields.find((field) => nameOf(field, frame) === name)
-  if (mode === 'index') return plain(alias || 'Row', each((i) => i + 1)) // prettier-ignore
-  if (mode === 'unary') {
+/** Each mode returns the new column, or null if the frame lacks its input. */
+const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field | null>> = {
+  reduceRow(frame, options) {
+    const { include, reducer: given, nullValueMode } = record(options['reduce'])
+    const [inputs, reducer] = [inputsOf(texts(include), frame), text(given) || 'sum']
+    const empty = nullValueMode === 'null as zero' ? 0 : null
+    // Unlike elsewhere, Grafana counts empty cells here
+    const used = reducer === 'count' && nullValueMode !== 'connected' ? 'countAll' : reducer
+    return columnOf(reducerTitle(reducer), rowsOf(frame), (i) => reduced(inputs.map(({ values }) => values[i] ?? empty), used)) // prettier-ignore
+  },
+  binary(frame, options) {
+    const own = record(options['binary'])
+    return binary(frame, operandOf(own['left'], frame), sideOf(own['left']), own)
+  },
+  unary(frame, options) {
     const { operator, fieldName } = record(options['unary'])
-    const [run, field] = [functions[text(operator)], find(text(fieldName))]
-    if (run === undefined || field === undefined) return null
-    return plain(alias || `${text(operator)}(${text(fieldName)})`, each((i) => (typeof field.values[i] === 'number' ? run(field.values[i]) : null))) // prettier-ignore
-  }
-  if (mode === 'binary') {
-    const binary = record(options['binary'])
-    const [left, right, operator] = [side(binary['left']), side(binary['right']), text(binary['operator']) || '+']
-    const run = operators[operator]
-    const valueOf = (name: string): ((i: number) => Cell) | null => {
-      const field = find(name)
-      if (field !== undefined) return (i) => field.values[i] ?? null
-      const fixed = number(name)
-      return fixed === null ? null : () => fixed
-    }
-    const [a, b] = [valueOf(left), valueOf(right)]
-    if (run === undefined || a === null || b === null) return null
-    return plain(
-      alias || `${left} ${operator} ${right}`,
-      each((i) => {
-        const [one, other] = [a(i), b(i)]
-        return typeof one === 'number' && typeof other === 'number' ? run(one, other) : null
-      }),
+    const [name, input] = [text(operator) || 'abs', shownAs(text(fieldName), frame)]
+    if (input?.kind !== 'number') return null
+    const total = Number(reduced(input.values.filter(Number.isFinite), 'sum'))
+    return columnOf(call(name, text(fieldName)), rowsOf(frame), (i) =>
+      Number.isNaN(numberAt(input, i)) ? input.values[i] : functions[name]!(numberAt(input, i), total),
     )
-  }
-  const reduce = record(options['reduce'])
-  const included = texts(reduce['include'])
-  const reducer = text(reduce['reducer']) || 'sum'
-  const fields = frame.fields.filter(
-    (field) => field.kind === 'number' && (included.length === 0 || included.includes(nameOf(field, frame))),
-  )
-  return plain(alias || { sum: 'Total', mean: 'Mean', min: 'Min', max: 'Max' }[reducer] || reducer, each((i) => reduced(fields.map(({ values }) => values[i] ?? null), reducer))) // prettier-ignore
+  },
+  cumulativeFunctions(frame, options) {
+    const { field, reducer = 'sum' } = record(options['cumulative'])
+    const [input] = inputsOf([text(field)], frame)
+    if (input === undefined) return null
+    let total = 0
+    return columnOf(call(`cumulative ${text(reducer)}`, text(field)), rowsOf(frame), (i) => {
+      total += Number(input.values[i])
+      return reducer === 'mean' ? total / (i + 1) : total
+    })
+  },
+  windowFunctions(frame, options) {
+    const { field, reducer = 'mean', windowAlignment = 'trailing', windowSize, windowSizeMode } = record(options['window'])
+    const [input] = inputsOf([text(field)], frame)
+    if (input === undefined) return null
+    const size = Math.ceil((number(windowSize) ?? 0.1) * (windowSizeMode === 'fixed' ? 1 : input.values.length))
+    const before = windowAlignment === 'centered' ? Math.floor(size / 2) : size - 1
+    const name = call(`${text(windowAlignment)} moving ${text(reducer)}`, text(field))
+    return columnOf(name, rowsOf(frame), (i) => reduced(input.values.slice(Math.max(0, i - before), i - before + size), text(reducer)) ?? 0)
+  },
+  index(frame, options) {
+    const rows = rowsOf(frame)
+    if (!boolean(record(options['index'])['asPercentile'])) return columnOf('Row', rows, (i) => i)
+    return { ...columnOf('Row', rows, (i) => i / rows.length), display: { unit: 'percentunit' } }
+  },
 }
 
-/** One side of a binary operation. Newer files distinguish fields and numbers. */
-const side = (value: unknown): string => text(value) || text(record(record(value)['matcher'])['options']) || text(record(value)['fixed'])
+export const calculateField: Transform = (frames, options) => {
+  const [mode, alias] = [text(options['mode']) || 'reduceRow', text(options['alias'])]
+  const [usesTime, replaces] = [options['timeSeries'] !== false, boolean(options['replaceFields'])]
+  const operation = mode === 'binary' ? record(options['binary']) : {}
+  const hasConstant = number(record(operation['right'])['fixed'] ?? operation['right']) !== null
+  const isForAllNumbers = record(record(operation['left'])['matcher'])['id'] === 'byType'
+  return (usesTime && !hasConstant ? joinedByTime(frames) : frames).flatMap((frame) => {
+    const time = usesTime && mode !== 'index' ? frame.fields.filter(isTime).slice(0, 1) : []
+    if (isForAllNumbers) {
+      const fields = frame.fields.flatMap((field) => {
+        const made = field.kind === 'number' ? binary(frame, field, field.name, operation) : null
+        return [
+          ...(replaces || field === time[0] ? [] : [field]),
+          ...(made === null ? [] : [{ ...field, name: made.name, values: made.values }]),
+        ]
+      })
+      return fields.length === 0 ? [] : [{ ...frame, fields: [...time, ...fields] }]
+    }
+    const made = modes[mode]!(frame, options)
+    if (made === null) return replaces ? [] : [frame]
+    return [{ ...frame, fields: [...(replaces ? time : frame.fields), { ...made, name: alias || made.name, title: alias }] }]
+  })
+}

@@ -1,95 +1,124 @@
-// Joins several tables: by all columns that they share, or by one column.
-import { nameOf, type Field, type Frame } from '../frames.ts'
+// Joins several tables: by all columns that they share, by one column, or by labels.
+import { isNamed, type Field, type Frame } from '../frames.ts'
 import type { Cell } from '../reduce.ts'
+import { atRows, columnOf, isTime, refOf, rowsOf, withRows, type Transform } from './columns.ts'
+import { text, texts } from './options.ts'
 
-type Column = { name: string; kind: Field['kind']; legend: string; labels: Field['labels']; values: Cell[] }
+/** Repeated keys multiply rows, which must not freeze the page. */
+const joinedRowsMax = 1_000_000
 
-const lengthOf = ({ fields }: Frame): number => fields[0]?.values.length ?? 0
-
-/** Joins rows with equal values in all common columns, unless both have a value in another column. */
+/** Adds each row to all earlier rows that it does not contradict, and appends it if there is none. */
 export function merged(frames: readonly Frame[]): readonly Frame[] {
   const tables = frames.filter(({ fields }) => fields.length > 0)
-  if (tables.length === 0) return []
-  const columns = new Map<string, Column>()
-  /** Number of tables that have the column. Rows are compared by columns that several tables have. */
-  const uses = new Map<string, number>()
-  for (const frame of tables) {
-    for (const field of frame.fields) {
-      const name = nameOf(field, frame)
-      uses.set(name, (uses.get(name) ?? 0) + 1)
-      if (!columns.has(name))
-        columns.set(name, { name: field.name, kind: field.kind, legend: field.legend, labels: field.labels, values: [] })
-    }
-  }
-  const keys = [...columns].filter(([name, { kind }]) => kind !== 'number' && uses.get(name) === tables.length).map(([name]) => name)
-  /** Rows by their key, to add values of later tables. */
-  const rows = new Map<string, number[]>()
+  const byName = Map.groupBy(tables.flatMap(({ fields }) => fields), ({ name }) => name) // prettier-ignore
+  const common = [...byName.keys()].filter((name) => tables.every(({ fields }) => fields.some((field) => field.name === name)))
+  if (frames.length < 2 || common.length === 0) return frames
+  const columns = new Map(Array.from(byName.keys(), (name): [string, Cell[]] => [name, []]))
+  const rowsByKey = new Map<string, number[]>()
   let count = 0
-  for (const [at, frame] of tables.entries()) {
-    const own = frame.fields.map((field) => ({ field, column: columns.get(nameOf(field, frame))!, name: nameOf(field, frame) }))
-    const byKey = keys.map((key) => own.find(({ name }) => name === key)!.field)
-    for (let i = 0; i < lengthOf(frame); i++) {
-      const key = JSON.stringify(byKey.map(({ values }) => values[i]))
-      const free =
-        at === 0
-          ? undefined
-          : rows
-              .get(key)
-              ?.find((row) =>
-                own.every(
-                  ({ column, field, name }) =>
-                    keys.includes(name) || (column.values[row] ?? null) === null || column.values[row] === field.values[i],
-                ),
-              )
-      const row = free ?? count++
-      if (free === undefined) {
-        const others = rows.get(key)
-        if (others === undefined) rows.set(key, [row])
-        else others.push(row)
+  for (const table of tables) {
+    const own = table.fields.map(({ name, values }) => ({ values, cells: columns.get(name)! }))
+    const keys = common.map((name) => table.fields.findLast((field) => field.name === name)!)
+    for (const i of rowsOf(table)) {
+      const key = JSON.stringify(keys.map(({ values }) => values[i]))
+      const candidates = rowsByKey.get(key) ?? []
+      rowsByKey.set(key, candidates)
+      const rows = candidates.filter((row) => own.every(({ values, cells }) => (cells[row] ?? null) === null || cells[row] === values[i]))
+      if (rows.length === 0) {
+        candidates.push(count)
+        rows.push(count++)
       }
-      for (const { column, field } of own) column.values[row] = field.values[i] ?? null
+      for (const row of rows) for (const { values, cells } of own) cells[row] = values[i] ?? null
     }
   }
-  return [
-    {
-      ref: tables.length === 1 ? tables[0]!.ref : '',
-      fields: [...columns.values()].map((column) => ({
-        ...column,
-        values: Array.from({ length: count }, (_, i) => column.values[i] ?? null),
-      })),
-    },
-  ]
+  const fields = Array.from(columns, ([name, cells]): Field => ({
+    ...byName.get(name)![0]!,
+    labels: {},
+    title: '',
+    values: Array.from({ length: count }, (_, i) => cells[i] ?? null),
+  }))
+  return [{ ref: refOf('merge', tables), fields }]
 }
 
-/** @param by name of the column; '' : the time. @param mode `inner` leaves out rows that some tables lack. */
-export function joinedBy(frames: readonly Frame[], by: string, mode: string): readonly Frame[] {
-  const tables = frames.flatMap((frame) => {
-    const key = frame.fields.find((field) => (by === '' ? field.kind === 'time' : nameOf(field, frame) === by || field.name === by))
-    return key === undefined ? [] : [{ frame, key }]
-  })
-  const first = tables[0]
-  if (first === undefined) return frames
-  const places = new Map<Cell, number>()
-  for (const { key } of tables) for (const value of key.values) if (!places.has(value)) places.set(value, places.size)
-  if (mode === 'inner') {
-    const common = [...places.keys()].filter((value) => tables.every(({ key }) => key.values.includes(value)))
-    places.clear()
-    for (const value of common) places.set(value, places.size)
+/** The key column, and all others. */
+type Keyed = readonly [key: Field, ...rest: Field[]]
+
+/** Has one row for each key. Of a table's rows with the same key, the last one counts, unless all tables have identical keys. */
+function aligned(tables: readonly Keyed[]): readonly Field[] {
+  const first = tables[0]![0]
+  const order = (a: Cell, b: Cell): number => Number(a) - Number(b)
+  if (tables.every(([{ values }]) => values.length === first.values.length && values.every((value, i) => value === first.values[i]))) {
+    const frame = { ref: '', fields: [first, ...tables.flatMap((table) => table.slice(1))] }
+    return withRows(frame, rowsOf(frame).sort((a, b) => order(first.values[a]!, first.values[b]!))).fields // prettier-ignore
   }
-  const values = [...places.keys()]
-  const order =
-    first.key.kind === 'time' ? values.map((_, i) => i).sort((a, b) => Number(values[a]) - Number(values[b])) : values.map((_, i) => i)
-  const columns = tables.flatMap(({ frame, key }) =>
-    frame.fields
-      .filter((field) => field !== key)
-      .map((field): Field => {
-        const column: Cell[] = new Array<Cell>(values.length).fill(null)
-        for (const [i, value] of key.values.entries()) {
-          const place = places.get(value)
-          if (place !== undefined) column[place] = field.values[i] ?? null
-        }
-        return { ...field, values: order.map((at) => column[at]!) }
-      }),
-  )
-  return [{ ref: '', fields: [{ ...first.key, values: order.map((at) => values[at]!) }, ...columns] }]
+  const values = [...new Set(tables.flatMap(([key]) => key.values))].sort(order)
+  const others = tables.flatMap(([key, ...rest]) => {
+    const rowOf = new Map(key.values.map((value, i) => [value, i]))
+    const rows = values.map((value) => rowOf.get(value) ?? -1)
+    return rest.map((field) => atRows(field, rows))
+  })
+  return [{ ...first, values }, ...others]
+}
+
+/** As in SQL, has a row for each pair of rows with the same key. */
+function paired([leftKey, ...left]: Keyed, [rightKey, ...right]: Keyed, isOuter: boolean): Keyed {
+  const partners = Map.groupBy(rightKey.values.keys(), (i) => rightKey.values[i] ?? null)
+  const [leftRows, rightRows]: [number[], number[]] = [[], []]
+  const add = (leftRow: number, rightRow: number): void => {
+    if (leftRows.length === joinedRowsMax) throw new Error(`cannot join by ${leftKey.name}: the result has more than ${joinedRowsMax} rows`)
+    leftRows.push(leftRow)
+    rightRows.push(rightRow)
+  }
+  const matched = new Set(leftKey.values.filter((key) => key !== null && partners.has(key)))
+  for (const [i, key] of leftKey.values.entries()) if (matched.has(key)) for (const row of partners.get(key)!) add(i, row)
+  if (isOuter) {
+    for (const [i, key] of leftKey.values.entries()) if (!matched.has(key)) add(i, -1)
+    for (const [key, rows] of partners) if (!matched.has(key)) for (const row of rows) add(-1, row)
+  }
+  const picked = (fields: readonly Field[], rows: readonly number[]): Field[] =>
+    fields.map((field) => ({ ...atRows(field, rows), isEmptyZero: true }))
+  const values = leftRows.map((row, i) => leftKey.values[row] ?? rightKey.values[rightRows[i]!] ?? null)
+  return [{ ...leftKey, values }, ...picked(left, leftRows), ...picked(right, rightRows)]
+}
+
+export const joinByField: Transform = (frames, options) => {
+  if (frames.length < 2) return frames
+  const [by, mode] = [text(options['byField']), text(options['mode']) || 'outer']
+  const tables = frames.flatMap((frame): Keyed[] => {
+    const key = frame.fields.find((field) => (by === '' ? isTime(field) : isNamed([by], field, frame)))
+    return key === undefined ? [] : [[key, ...frame.fields.filter((field) => field !== key)]]
+  })
+  if (tables.length === 0) return []
+  const fields = mode === 'outer' ? aligned(tables) : tables.reduce((left, right) => paired(left, right, mode === 'outerTabular'))
+  const frame = { ref: refOf('joinByField', frames), fields }
+  return [mode === 'inner' && tables.length < frames.length ? withRows(frame, []) : frame]
+}
+
+export const joinedByTime = (frames: readonly Frame[]): readonly Frame[] =>
+  frames.every(({ fields }) => fields.some(isTime)) ? joinByField(frames, {}) : frames
+
+/** A column for each value of one label, and a row for each combination of the others. */
+export const joinByLabels: Transform = (frames, options) => {
+  const value = text(options['value'])
+  const series = frames.flatMap(({ fields }) => fields.filter(({ labels }) => value in labels))
+  const given = texts(options['join'])
+  const all = [...new Set(series.flatMap(({ labels }) => Object.keys(labels)))]
+  const by = given.length > 0 ? given : all.filter((name) => ![value, '__name__'].includes(name))
+  const rows = [...Map.groupBy(series, ({ labels }) => JSON.stringify(by.map((name) => labels[name]))).values()]
+  const fields = [
+    ...by.map((name) => columnOf(name, rows, ([first]) => first!.labels[name] ?? '')),
+    ...Array.from(new Set(series.map(({ labels }) => labels[value]!)), (name) =>
+      columnOf(name, rows, (row) => row.find(({ labels }) => labels[value] === name)?.values.at(-1)),
+    ),
+  ]
+  return [{ ref: refOf('joinByLabels', frames), fields }]
+}
+
+/** Puts the columns of all frames side by side. */
+export const concatenate: Transform = (frames) => {
+  if (frames.length < 2) return frames
+  const longest = frames.map(rowsOf).reduce((a, b) => (b.length > a.length ? b : a))
+  // Unlike after a join, times are not numbered
+  const fields = frames.flatMap((frame) => frame.fields.map((field) => (isTime(field) ? { ...field, legend: field.name } : field)))
+  return [withRows({ ref: '', fields }, longest)]
 }

@@ -1,7 +1,7 @@
 // The form that adds a matcher to all queries of a dashboard.
 import { useEffect, useId, useRef } from 'preact/hooks'
 import type { VariableData } from '../../../../protocols/http/dashboards.ts'
-import { operators, printFilter, type Filter } from './filters.ts'
+import { operators, matchersOf, printFilter, withMatchers, type Filter } from './filters.ts'
 import styles from './dashboard-values.module.css'
 import { Button } from '../../design/button.tsx'
 import { Choice } from '../../design/choices.tsx'
@@ -11,15 +11,20 @@ import { useForm } from '../../browser/drafts.ts'
 const offeredMax = 500
 
 /** Suggestions for label names, or for the values of a label. */
-function useOffers(path: string, isWanted: boolean): readonly string[] {
-  return useApi<readonly string[]>(isWanted ? path : '', { limit: String(offeredMax) }).answer?.data ?? []
+function useOffers(path: string, isWanted: boolean, { fixed = [] }: VariableData): readonly string[] {
+  return (
+    useApi<readonly string[]>(isWanted ? path : '', {
+      limit: String(offeredMax),
+      ...(fixed.length > 0 && { 'match[]': withMatchers('{__name__!=""}', matchersOf(fixed)) }),
+    }).answer?.data ?? []
+  )
 }
 
 export function FilterForm({ variable, add }: Readonly<{ variable: VariableData; add: (filter: string) => void }>) {
   const id = useId()
   const [wanted, setWanted, discard] = useForm<Filter>(`filter ${variable.name}`, { label: '', operator: '=', value: '' })
-  const labels = useOffers('api/v1/labels', true)
-  const values = useOffers(`api/v1/label/${encodeURIComponent(wanted.label)}/values`, labels.includes(wanted.label))
+  const labels = useOffers('api/v1/labels', true, variable)
+  const values = useOffers(`api/v1/label/${encodeURIComponent(wanted.label)}/values`, labels.includes(wanted.label), variable)
   const first = variable.options.map(({ value }) => value)
   const labelField = useRef<HTMLInputElement>(null)
   useEffect(() => labelField.current?.focus({ preventScroll: true }), [])

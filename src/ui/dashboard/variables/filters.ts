@@ -64,4 +64,5 @@ export function withMatchers(expr: string, matchers: string): string {
 }
 
 /** An expression with all filters of the page. */
-export const filtered = (expr: string, scope: Scope): string => withMatchers(expr, matchersOf(allFilters(scope)))
+export const filtered = (expr: string, scope: Scope, sectionVariables: readonly string[] = []): string =>
+  withMatchers(expr, matchersOf(allFilters(scope, sectionVariables)))

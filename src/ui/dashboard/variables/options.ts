@@ -77,6 +77,12 @@ export function optionsOf(answers: readonly string[], finds: readonly Finds[] | 
   return sorted(unique, sort)
 }
 
+/** Adds the options that the file lists beside the query. */
+export function withFixedOptions(found: readonly Option[], { options, optionsOrder, sort }: VariableData): readonly Option[] {
+  const others = found.filter(({ value }) => !options.some((one) => one.value === value))
+  return optionsOrder === 'after' ? [...others, ...options] : sorted([...options, ...others], optionsOrder === 'sorted' ? sort : 0)
+}
+
 const numberIn = (text: string): number => Number(/\d+/.exec(text)?.[0] ?? -1)
 
 function sorted(options: readonly Option[], sort: number): readonly Option[] {

@@ -5,8 +5,20 @@ import type { DashboardData, VariableData } from '../../../../protocols/http/das
 import { callApi, gapsIn, isPassing, messageOf } from '../../server/api.ts'
 import { useGaps } from '../../server/load.ts'
 import type { Shown } from '../queries.ts'
-import { durationOf } from '../../time/times.ts'
-import { chosenOf, inExpression, inOrder, inPattern, needsOf, withAuto, type Held, type Option, type Scope } from './variables.ts'
+import { stepsOf, stepVariables } from '../steps.ts'
+import { durationMs, durationOf } from '../../time/times.ts'
+import {
+  chosenOf,
+  inExpression,
+  inOrder,
+  inPattern,
+  inSettings,
+  needsOf,
+  withAuto,
+  type Held,
+  type Option,
+  type Scope,
+} from './variables.ts'
 
 export type VariableState = Readonly<{ scope: Scope; held: readonly Held[]; problems: readonly string[]; gaps: readonly string[] }>
 
@@ -41,14 +53,15 @@ export function useVariables(
     const isReload = loaded.current?.dashboard === dashboard && loaded.current.given === given && loaded.current.range === range
     const load = async (): Promise<void> => {
       const rangeMs = shown.endMs - shown.startMs
-      const scope: Record<string, Held | string> = timesFor(shown)
+      const scope: Record<string, Held | string> = { ...timesFor(shown), __dashboard: dashboard.title, '__dashboard.uid': dashboard.uid }
+      const intervals = intervalsOf(dashboard, rangeMs)
       const problems: string[] = []
       for (const wave of inOrder(dashboard.variables)) {
         const found = await Promise.all(
           wave.map(async (variable) => {
             let options: readonly Option[] = []
             try {
-              options = await optionsFor(variable, scope, shown, { version, responses: cache.current }, own.signal)
+              options = await optionsFor(variable, { ...intervals, ...scope }, shown, { version, responses: cache.current }, own.signal)
             } catch (thrown) {
               if (own.signal.aborted) throw thrown
               problems.push(`${variable.label || variable.name}: ${messageOf(thrown)}`)
@@ -88,6 +101,13 @@ export const timesFor = ({ startMs, endMs }: Shown): Record<string, string> => (
   __range_ms: String(endMs - startMs),
 })
 
+/** `$__interval` and the like for the queries of variables, which have no width. */
+function intervalsOf({ scrapeInterval }: DashboardData, rangeMs: number): Record<string, string> {
+  const scrapeMs = durationMs(scrapeInterval) ?? 15_000
+  const steps = stepsOf({ rangeMs, points: 1_000, panelInterval: '', queryInterval: '', factor: 1, scrapeMs })
+  return stepVariables(steps, rangeMs)
+}
+
 async function optionsFor(
   variable: VariableData,
   scope: Scope,
@@ -96,11 +116,11 @@ async function optionsFor(
   signal: AbortSignal,
 ): Promise<readonly Option[]> {
   if (variable.kind === 'source') return ownSource
-  if (variable.kind !== 'query') return variable.options
-  const { matchingOptions, optionsRequestOf } = await import('./options.ts')
+  if (variable.kind !== 'query') return inSettings(variable.options, scope)
+  const { matchingOptions, optionsRequestOf, withFixedOptions } = await import('./options.ts')
   const query = inExpression(variable.query, scope)
   const request = optionsRequestOf(query, startMs, endMs)
-  if (request === null) return []
+  if (request === null) return variable.options
   let response = responses.get(variable.name)
   if (response?.query !== query || response.version !== version || response.gaps.length > 0) {
     try {
@@ -112,7 +132,7 @@ async function optionsFor(
       if (!isPassing(thrown) || response?.query !== query) throw thrown
     }
   }
-  return matchingOptions(response.values, inPattern(variable.pattern, scope), variable.sort)
+  return withFixedOptions(await matchingOptions(response.values, inPattern(variable.pattern, scope), variable.sort), variable)
 }
 
 /** The variables that depend on this one, directly or through others. */

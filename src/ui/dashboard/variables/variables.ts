@@ -1,6 +1,9 @@
 // Variables of a dashboard: their present values, and how these are inserted into expressions, titles and links.
 import { escapedRegex } from '../../alerts/matchers.ts'
 import type { VariableData } from '../../../../protocols/http/dashboards.ts'
+import { variableReference as reference } from '../../../../protocols/http/dashboard-syntax.ts'
+import { timeText } from '../../text.ts'
+import { formats } from './formats.ts'
 import { roundStep } from '../steps.ts'
 import { durationMs, oneUnit } from '../../time/times.ts'
 
@@ -31,7 +34,7 @@ export function chosenOf(
 ): readonly string[] {
   const { kind, current, hasAll, isMulti } = variable
   if (kind === 'text' || kind === 'constant')
-    return [(kind === 'text' ? address?.[0] : undefined) ?? (variable.query || (current[0] ?? ''))]
+    return [(kind === 'text' ? (address?.[0] ?? (current[0] || undefined)) : undefined) ?? (variable.query || (current[0] ?? ''))]
   const isThere = (value: string): boolean =>
     value === allValue ? hasAll : value.startsWith('$__auto') ? variable.auto !== null : options.some((one) => one.value === value)
   if (kind === 'filters') return address === null ? current : address.filter((value) => value !== '')
@@ -58,10 +61,12 @@ export function withAuto(held: Held, rangeMs: number): Held {
 export const valuesOf = ({ options, chosen }: Held): readonly string[] =>
   chosen[0] === allValue ? options.map(({ value }) => value) : chosen
 
-/** The filters of all filter variables, in the form of addresses. */
-export const allFilters = (scope: Scope): readonly string[] =>
+/** The filters of the dashboard and of these variables of sections, in the form of addresses. */
+export const allFilters = (scope: Scope, ofSections: readonly string[]): readonly string[] =>
   Object.values(scope).flatMap((held) =>
-    typeof held === 'string' || held.variable.kind !== 'filters' ? [] : [...(held.variable.fixed ?? []), ...held.chosen],
+    typeof held === 'string' || held.variable.kind !== 'filters' || (held.variable.isOfSection && !ofSections.includes(held.variable.name))
+      ? []
+      : held.chosen,
   )
 
 /** The value as it is shown to users. */
@@ -72,39 +77,37 @@ export function shownText(held: Held | string): string {
   return chosen.map((value) => options.find((one) => one.value === value)?.text ?? value).join(' + ')
 }
 
-const reference = /\$(\w+)|\[\[(\w+?)(?::(\w+))?\]\]|\$\{(\w+)(?:\.([^:^}]+))?(?::([^}]+))?\}/g
-
 /** Names of all variables that a text uses. */
 export const namesIn = (text: string): readonly string[] => Array.from(text.matchAll(reference), ([, a, b, , c]) => (a ?? b ?? c)!)
 
-type Written = (held: Held | string, format: string, field: string) => string
-
-function formattedTime(ms: string, format = ''): string {
-  if (format === 'date:seconds') return String(Math.floor(Number(ms) / 1000))
-  return format === 'date' || format === 'date:iso' ? (new Date(Number(ms)).toJSON() ?? ms) : ms
-}
-
-/** Replaces variables. Unknown ones stay unchanged. */
-function replaced(text: string, scope: Scope, written: Written): string {
+/** Replaces variables. Unknown ones stay unchanged. @param plain for those without a format. */
+function replaced(text: string, scope: Scope, plain: (held: Held) => string): string {
   return text.replace(
     reference,
     (whole: string, a?: string, b?: string, format1?: string, c?: string, field?: string, format2?: string) => {
-      const held = scope[(a ?? b ?? c)!]
-      if ((c === '__from' || c === '__to') && typeof held === 'string') return formattedTime(held, format2)
-      return held === undefined ? whole : written(held, format1 ?? format2 ?? '', field ?? '')
+      const [name, format] = [`${c}.${field}` in scope ? `${c}.${field}` : (a ?? b ?? c)!, format1 ?? format2]
+      if (!Object.hasOwn(scope, name)) return whole
+      if (format !== undefined) return formatted(name, format, scope)
+      const held = scope[name]!
+      return typeof held === 'string' ? held : plain(held)
     },
   )
 }
 
 /** Replaces variables in titles and texts by readable values. */
-export const readable = (text: string, scope: Scope): string =>
-  replaced(text, scope, (held, format) => (format === '' || format === 'text' ? shownText(held) : formatted(held, format, scope)))
+export const readable = (text: string, scope: Scope): string => replaced(text, scope, shownText)
 
 /** Replaces variables in addresses by encoded values. */
-export const inAddress = (text: string, scope: Scope): string =>
-  replaced(text, scope, (held, format) =>
-    typeof held === 'string' ? held : format === '' ? encodeURIComponent(held.chosen.join(',')) : formatted(held, format, scope),
-  )
+export const inAddress = (text: string, scope: Scope): string => replaced(text, scope, ({ chosen }) => encodeURIComponent(chosen.join(',')))
+
+/** Replaces variables in all texts and keys of settings. Links are left out, because they encode their values when they are followed. */
+export function inSettings<T>(settings: T, scope: Scope): T {
+  if (typeof settings === 'string') return replaced(settings, scope, ({ variable }) => formatted(variable.name, 'glob', scope)) as T
+  if (typeof settings !== 'object' || settings === null) return settings
+  if (Array.isArray(settings)) return settings.map((one: unknown) => inSettings(one, scope)) as T
+  const entries = Object.entries(settings).map(([key, one]) => [inSettings(key, scope), key === 'links' ? one : inSettings(one, scope)])
+  return Object.fromEntries(entries) as T
+}
 
 /** Escapes a value for a PromQL string. Outside of strings, where `quote` is '', a value may be a whole matcher and keeps its quotes. */
 function escapedText(value: string, quote: string): string {
@@ -145,45 +148,25 @@ export function inExpression(text: string, scope: Scope): string {
 
 /** @param quote of the PromQL string that contains the text; '' outside of strings. */
 const interpolated = (text: string, scope: Scope, quote: string): string =>
-  replaced(text, scope, (held, format) => {
-    if (typeof held === 'string') return held
-    if (format !== '') return formatted(held, format, scope)
-    return isForRegex(held) ? forRegex(held, scope, quote) : escapedText(valuesOf(held)[0] ?? '', quote)
-  })
+  replaced(text, scope, (held) => (isForRegex(held) ? forRegex(held, scope, quote) : escapedText(valuesOf(held)[0] ?? '', quote)))
 
 /** Replaces variables in a regular expression, in which backslashes are not doubled, as in a raw string. */
 export const inPattern = (text: string, scope: Scope): string => interpolated(text, scope, '`')
 
-function formatted(held: Held | string, format: string, scope: Scope): string {
-  if (typeof held === 'string') return held
-  const isOpenAll = held.chosen[0] === allValue && held.variable.allValue !== ''
-  const values = isOpenAll ? [inExpression(held.variable.allValue, without(scope, held.variable.name))] : valuesOf(held)
-  switch (format) {
-    case 'pipe':
-      return values.join('|')
-    case 'regex': {
-      if (isOpenAll) return values[0]!
-      const escaped = values.map((value) => value.replace(/[\\^$*+?.()|[\]{}/]/g, '\\$&'))
-      return escaped.length === 1 ? escaped[0]! : `(${escaped.join('|')})`
-    }
-    case 'glob':
-      return values.length > 1 ? `{${values.join(',')}}` : (values[0] ?? '')
-    case 'json':
-      return JSON.stringify(values.length === 1 ? values[0] : values)
-    case 'doublequote':
-      return values.map((value) => `"${value.replaceAll('"', '\\"')}"`).join(',')
-    case 'singlequote':
-      return values.map((value) => `'${value.replaceAll("'", "\\'")}'`).join(',')
-    case 'percentencode':
-      return encodeURIComponent(values.length > 1 ? `{${values.join(',')}}` : (values[0] ?? ''))
-    case 'queryparam':
-      return held.chosen.map((value) => `var-${encodeURIComponent(held.variable.name)}=${encodeURIComponent(value)}`).join('&')
-    case 'text':
-      return shownText(held)
-    default:
-      // csv and raw
-      return values.join(',')
-  }
+/** An unknown format is `glob` in Grafana, and public dashboards rely on that. Its panel names it. */
+function formatted(name: string, format: string, scope: Scope): string {
+  const held = scope[name]!
+  const [id = '', ...parameters] = format.split(':')
+  if (id === 'text') return name === '__from' || name === '__to' ? timeText(Number(held)) : shownText(held)
+  const known = Object.hasOwn(formats, id) ? (id as keyof typeof formats) : 'glob'
+  const write = (values: readonly string[], isList = false): string => formats[known]({ name, values, isList }, parameters)
+  // The parameters of an address are encoded already
+  if (typeof held === 'string') return name === '__url_time_range' || name === '__all_variables' ? held : write([held])
+  if (id === 'queryparam') return write(held.chosen)
+  const isAll = held.chosen[0] === allValue
+  if (!isAll || held.variable.allValue === '') return write(valuesOf(held), isAll || held.variable.isMulti)
+  const custom = inExpression(held.variable.allValue, without(scope, name))
+  return id === 'percentencode' ? write([custom]) : custom
 }
 
 /** Divides the variables into groups. Each variable depends only on earlier groups. Circular dependencies are ignored. */

@@ -74,7 +74,7 @@ it('a stat has the newest value, or one for each row', () => {
   const of = (options) => singlesOf(panel({ options }), frames).singles.map(({ name, value }) => [name, value])
   expect(of({})).toEqual([['a', 2], ['b', 5]]) // prettier-ignore
   expect(of({ calcs: ['mean'], fields: '/^b$/' })).toEqual([['b', 4]])
-  expect(of({ showsRows: true, limit: 1 })).toEqual([['a', 1], ['b', 3]]) // prettier-ignore
+  expect(of({ showsRows: true, limit: 2 })).toEqual([['a', 1], ['a', 2]]) // prettier-ignore
 })
 
 it('lines stand on each other, some below zero, and each unit has a scale', () => {
@@ -139,13 +139,13 @@ it('a display name may refer to labels', () => {
 it('the total of a pie includes the slices that are not listed', () => {
   const { singles, total } = singlesOf(
     panel(),
-    Array.from({ length: 50 }, (_, i) => frame(`s${i}`, [2])),
+    Array.from({ length: 1_050 }, (_, i) => frame(`s${i}`, [2])),
   )
-  expect([singles.length, total]).toEqual([25, 100])
+  expect([singles.length, total]).toEqual([1_000, 2_100])
 })
 
-it('the delta of a counter includes its increase after a reset', () => {
-  expect(singlesOf(panel({ options: { calcs: ['delta'] } }), [frame('a', [5, 8, 2, 3])]).singles[0].value).toBe(6)
+it('the delta of a counter goes on after a reset', () => {
+  expect(singlesOf(panel({ options: { calcs: ['delta'] } }), [frame('a', [5, 8, 2, 3, 6])]).singles[0].value).toBe(6)
 })
 
 it.each([
@@ -155,8 +155,8 @@ it.each([
   ['distinctCount', [null, 1, 1, 2], 2],
   ['uniqueValues', [null, 1, 1, 2], '1, 2'],
   ['allValues', [null, 1, 1], '1, 1'],
-  ['allIsZero', [null, 0], 1],
-  ['allIsZero', [null], 0],
+  ['allIsZero', [null, 0], 'true'],
+  ['allIsZero', [null], 'false'],
 ])('%s of %s ignores steps without a sample', (calc, values, expected) => {
   expect(singlesOf(panel({ options: { calcs: [calc] } }), [frame('a', values)]).singles[0].value).toBe(expected)
 })

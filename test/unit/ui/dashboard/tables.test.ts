@@ -1,7 +1,7 @@
 // Transformations, as tables in and tables out.
 import { expect, it } from 'vitest'
-import { knownTransformations } from '../../../../src/dashboards/panels.ts'
-import { nameOf } from '../../../../src/ui/dashboard/frames.ts'
+import { supportedTransformations } from '../../../../src/dashboards/remarks/transformations.ts'
+import { nameOf, withPadding } from '../../../../src/ui/dashboard/frames.ts'
 import { transformations, transformed } from '../../../../src/ui/dashboard/transformations/tables.ts'
 
 /** Columns by name; those of numbers are numbers, `Time` is time. */
@@ -18,7 +18,7 @@ const frame = (columns, ref = 'A') => ({
 const series = (labels, times, values, ref = 'A') => ({
   ref,
   fields: [
-    { name: 'Time', kind: 'time', values: times, labels: {}, legend: '' },
+    { name: 'Time', kind: 'time', values: times, steps: times, labels: {}, legend: '' },
     { name: 'Value', kind: 'number', values, labels, legend: Object.values(labels).join(' ') },
   ],
 })
@@ -35,7 +35,7 @@ const cpu = frame({ Time: [1, 1], pod: ['a', 'b'], 'Value #A': [1, 2] })
 const memory = frame({ Time: [1, 1], pod: ['b', 'c'], 'Value #B': [20, 30] }, 'B')
 
 it('the server names no transformation as missing that is there', () => {
-  expect([...knownTransformations].sort()).toEqual(Object.keys(transformations).sort())
+  expect(Object.keys(supportedTransformations).sort()).toEqual(Object.keys(transformations).sort())
 })
 
 it.each([
@@ -110,7 +110,7 @@ it.each([
   [
     'labelsToFields makes a table of series',
     [series({ pod: 'a' }, [1], [5]), series({ pod: 'b' }, [1], [6])],
-    [['labelsToFields']],
+    [['labelsToFields'], ['merge']],
     [{ Time: [1, 1], pod: ['a', 'b'], Value: [5, 6] }],
   ],
   [
@@ -176,7 +176,7 @@ it('calculates with values of the same time if queries have different steps', ()
 
 it.each(['A|B', '/^(?:A|B)$/'])('selects queries by %s', (pattern) => {
   const frames = [frame({ v: [1, 2] }), frame({ v: [3, 4] }, 'AC')]
-  expect(lastColumn(frames, 'limit', { limitField: 1, frames: pattern })).toEqual([1])
+  expect(apply(frames, ['limit', { limitField: 1, frames: pattern }])).toEqual([{ v: [1] }, { v: [3, 4] }])
   expect(lastColumn(frames, 'filterByRefId', { include: pattern })).toEqual([1, 2])
 })
 
@@ -203,4 +203,27 @@ it('joins by a label that is named "at"', () => {
 
 it('seriesToRows has no rows for steps without a sample', () => {
   expect(apply([series({ pod: 'a' }, [1, 2], [5, null])], ['seriesToRows'])).toEqual([{ Time: [1], Metric: ['a'], Value: [5] }])
+})
+
+const long = frame({ Time: [1, 1, 2], pod: ['a', 'b', 'a'], Value: [5, 6, 7] })
+it.each([
+  ['partitionByValues', { fields: ['pod'] }, long, [{ Time: [1, 2], a: [5, 7] }, { Time: [1], b: [6] }]],
+  ['prepareTimeSeries', { format: 'multi' }, long, [{ Time: [1, 2], a: [5, 7] }, { Time: [1], b: [6] }]],
+  ['prepareTimeSeries', { format: 'wide' }, long, [{ Time: [1, 2], a: [5, 7], b: [6, null] }]],
+  ['rowsToFields', {}, cpu, [{ a: [1], b: [2] }]],
+  ['timeSeriesTable', { A: { stat: 'mean' } }, series({ pod: 'a' }, [1, 2], [5, 7]), [{ pod: ['a'], 'Trend #A': [6] }]],
+  ['extractFields', { source: 'at', format: 'regexp', regExp: '/:(?<port>.*)/' }, frame({ at: ['a:80'] }), [{ at: ['a:80'], port: ['80'] }]],
+])('%s with %j', (id, options, given, expected) => {
+  expect(apply([given], [id, options])).toEqual(expected)
+}) // prettier-ignore
+
+it('a graph keeps its gaps after a transformation', () => {
+  const steps = [{ id: 'calculateField', options: { alias: 'sum', replaceFields: true } }]
+  const frames = [series({ pod: 'a' }, [1, 2, 3], [5, null, 7]), series({ pod: 'b' }, [1, 2, 3], [1, null, null])]
+  expect(shown(transformed(frames, steps).map(withPadding))).toEqual([{ Time: [1, 2, 3], sum: [6, null, 7] }])
+})
+
+it('refuses a join that would freeze the page', () => {
+  const same = frame({ job: Array(1_001).fill('a') })
+  expect(() => apply([same, same], ['joinByField', { byField: 'job', mode: 'inner' }])).toThrow('more than 1000000 rows')
 })

@@ -25,7 +25,7 @@ it.each([
   [0.0025, 's', undefined, '2.5 ms'],
   [1500, 'ms', undefined, '1.5 s'],
   [86_400 * 3, 's', undefined, '3 days'],
-  [93_600, 'dtdurations', undefined, '1 day, 2 hours'],
+  [93_600, 'dtdurations', 1, '1 day, 2 hours'],
   [3725, 'dthms', undefined, '01:02:05'],
   [1234567, 'locale', undefined, '1,234,567'],
   [1, 'bool_yes_no', undefined, 'Yes'],

@@ -132,3 +132,22 @@ it('formats the ends of the time range as dates', () => {
   expect(inExpression('up @ ${__to:date:seconds} > $__from', range)).toBe('up @ 1594672349 > 1594671549254')
   expect(inExpression('${__from:date} ${__to:date:iso}', range)).toBe('2020-07-13T20:19:09.254Z 2020-07-13T20:32:29.254Z')
 })
+
+it.each([
+  ['${v:csv}', "a.b,c'd"],
+  ['${v:join:; }', "a.b; c'd"],
+  ['${v:distributed}', "a.b,v=c'd"],
+  ['${v:html}', 'a.b, c&#39;d'],
+  ['${v:json}', `["a.b","c'd"]`],
+  ['${v:lucene}', `("a.b" OR "c'd")`],
+  ['${v:sqlstring}', "'a.b','c''d'"],
+  ['${v:percentencode}', '%7Ba.b%2Cc%27d%7D'],
+  ['${v:uriencode}', '%7Ba.b,c%27d%7D'],
+  ['${v:customqueryparam:p:x}', 'p=xa.b&p=xc%27d'],
+  ['${v:unknown}', "{a.b,c'd}"],
+  ['${__to:date:YYYY:M}', '2023:11'],
+  ['$constructor', '$constructor'],
+])('the format in %s gives %s', (text, expected) => {
+  const v = { variable: { name: 'v', isMulti: true, allValue: '' }, options: [], chosen: ['a.b', "c'd"] }
+  expect(inExpression(text, { v, __to: '1700000000000' })).toBe(expected)
+})

@@ -23,9 +23,9 @@ export function columnsOf(panel: PanelData, untransformed: readonly Frame[]): re
     frame.fields.map((field): Column => {
       const name = nameOf(field, frame)
       const title = text(record(organize[0]?.options['renameByName'])[name])
-      const renamed = { ...field, name: title || name, legend: title || name }
+      const renamed = { ...field, title: title || name }
       const display = displayOf(panel, renamed, frame)
-      const isKept = transformed([{ ...frame, fields: [{ ...field, legend: name }] }], organize)[0]!.fields.length > 0
+      const isKept = transformed([{ ...frame, fields: [{ ...field, legend: name }] }], organize).length > 0
       const isShown = isKept && display.isHidden !== true
       return {
         name,

@@ -1,0 +1,26 @@
+// The reducers that the web application supports. The server names all others in their panels.
+
+/** Titles by id. Later transformations and overrides refer to calculated columns by these titles. */
+const titles = {
+  lastNotNull: 'Last *', last: 'Last', firstNotNull: 'First *', first: 'First', min: 'Min', max: 'Max', mean: 'Mean', median: 'Median',
+  variance: 'Variance', stdDev: 'StdDev', sum: 'Total', count: 'Count', countAll: 'Count all', range: 'Range', delta: 'Delta', step: 'Step',
+  diff: 'Difference', diffperc: 'Difference percent', logmin: 'Min (above zero)', allIsZero: 'All Zeros', allIsNull: 'All Nulls',
+  changeCount: 'Change Count', distinctCount: 'Distinct Count', allValues: 'All values', uniqueValues: 'All unique values',
+} // prettier-ignore
+export type ReducerId = keyof typeof titles
+
+const aliases: ReadonlyMap<string, ReducerId> = new Map([['current', 'lastNotNull'], ['avg', 'mean'], ['total', 'sum']]) // prettier-ignore
+
+/** The reducer's id, or the number of a percentile; null if it is unknown. */
+export function reducerNamed(name: string): ReducerId | number | null {
+  if (/^p[1-9]\d?$/.test(name)) return Number(name.slice(1))
+  return Object.hasOwn(titles, name) ? (name as ReducerId) : (aliases.get(name) ?? null)
+}
+
+const ordinal = (count: number): string =>
+  `${count}${(count % 100 > 3 && count % 100 < 21 ? null : ['th', 'st', 'nd', 'rd'][count % 10]) ?? 'th'}`
+
+export function reducerTitle(name: string): string {
+  const id = reducerNamed(name)
+  return id === null ? name : typeof id === 'number' ? `${ordinal(id)} %` : titles[id]
+}

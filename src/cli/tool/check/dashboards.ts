@@ -1,0 +1,56 @@
+// `promhive tool check dashboards`: prints what the pages would say about the settings that they do not apply.
+import { statSync } from 'node:fs'
+import { join } from 'node:path'
+import { messageOf } from '../../../base/errors.ts'
+import { limits } from '../../../base/limits.ts'
+import { dashboardOf } from '../../../dashboards/dashboard.ts'
+import { documentsOf } from '../../../dashboards/documents.ts'
+import { dashboardFiles } from '../../../server/dashboard-files.ts'
+import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
+
+/** @param paths files, or directories as for --web.dashboards. */
+export function checkDashboards(paths: readonly string[], { lintFatal }: Readonly<{ lintFatal: boolean }>, io: CheckIo): ExitCode {
+  let [hasFailed, hasRemarks] = [false, false]
+  const check = (path: string): void => {
+    try {
+      const stat = statSync(path)
+      if (stat.isDirectory()) return filesIn(path).forEach(check)
+      io.print(`Checking ${path}`)
+      if (stat.size > limits.dashboardBytesMax) throw new Error(`it has ${stat.size} bytes, and the limit is ${limits.dashboardBytesMax}`)
+      hasRemarks = printRemarks(path, io) || hasRemarks
+    } catch (thrown) {
+      io.printError(`  FAILED: ${messageOf(thrown)}`)
+      hasFailed = true
+    }
+    io.print('')
+  }
+  paths.forEach(check)
+  return hasFailed ? exitCodes.failure : hasRemarks && lintFatal ? exitCodes.lint : exitCodes.success
+}
+
+function filesIn(directory: string): readonly string[] {
+  const found = dashboardFiles(directory)!.list()
+  if (found.length === 0) throw new Error(`there is no JSON or YAML file in ${directory}`)
+  return found.map(({ path }) => join(directory, path))
+}
+
+/** Returns whether there are any. */
+function printRemarks(file: string, io: CheckIo): boolean {
+  // Text from the file must not begin a line of a CI log, or control the terminal
+  const print = (line: string): void => io.print(line.replace(/\p{Cc}/gu, ' '))
+  let hasRemarks = false
+  for (const { dashboard, name } of documentsOf(new TextDecoder().decode(io.readFile(file)), file)) {
+    const { title, missing, panels: all } = dashboardOf(dashboard, { uid: name || file, folder: '', isOwn: false, readOnly: '' })
+    const panels = all.filter(({ kind }) => kind !== 'row')
+    const remarked = panels.filter((panel) => panel.missing !== '')
+    if (remarked.length === 0 && missing === '') {
+      print(`  SUCCESS: "${title}": ${panels.length} panels found`)
+      continue
+    }
+    hasRemarks = true
+    print(`  WARNING: "${title}": ${remarked.length} of ${panels.length} panels have remarks`)
+    if (missing !== '') print(`    dashboard: ${missing}`)
+    for (const panel of remarked) print(`    ${panel.path} "${panel.title}": ${panel.missing}`)
+  }
+  return hasRemarks
+}

@@ -1,0 +1,36 @@
+// Resolves what Grafana adds to a dashboard that is exported for another instance: `__elements` has its library panels, and
+// `__inputs` the values of its constants.
+import { defined, recordOf, recordsOf, textOf, type Json } from './json.ts'
+
+/** The library panel to which a panel refers; null if it is an ordinary panel, or if the file lacks it. */
+export function libraryModelOf(panel: Json, dashboard: Json): Json | null {
+  const { uid } = recordOf(panel['libraryPanel'])
+  if (uid === undefined) return null
+  // Grafana 8 wrote a list
+  const elements = recordsOf(Object.values(dashboard['__elements'] ?? {}))
+  const model = recordOf(elements.find((one) => one['uid'] === uid)?.['model'])
+  return 'type' in model ? model : null
+}
+
+export function withLibraryModel(panel: Json, dashboard: Json): Json {
+  const model = libraryModelOf(panel, dashboard)
+  if (model !== null) return { ...panel, ...model, ...defined<Json>({ id: panel['id'], gridPos: panel['gridPos'] }) }
+  const { uid, name } = recordOf(panel['libraryPanel'])
+  // Older files have a whole copy beside the reference
+  const isReference = uid !== undefined && !('targets' in panel) && !('options' in panel)
+  return isReference ? { ...panel, type: 'library-panel', title: textOf(panel['title']) || name } : panel
+}
+
+/** Replaces `${VAR_NAME}` by the value that Grafana's import would suggest. */
+export function withInputs(dashboard: Json): Json {
+  const constants = recordsOf(dashboard['__inputs']).filter(({ type }) => type === 'constant')
+  if (constants.length === 0) return dashboard
+  const values = new Map(constants.map(({ name, value }) => [`\${${textOf(name)}}`, value]))
+  const list = recordsOf(recordOf(dashboard['templating'])['list']).map((variable) => {
+    const value = values.get(textOf(variable['query']))
+    return value === undefined ? variable : { ...variable, query: value, current: { value } }
+  })
+  // Some files also use them directly in queries
+  const direct = constants.map(({ name, value }) => ({ type: 'constant', name, query: value }))
+  return { ...dashboard, templating: { list: [...list, ...direct.filter(({ name }) => !list.some((one) => one['name'] === name))] } }
+}

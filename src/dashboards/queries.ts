@@ -1,0 +1,61 @@
+// The queries of a panel, and the data sources that they name.
+import type { QueryData } from '../../protocols/http/dashboards.ts'
+import { numberOf, recordsOf, textOf, type Json } from './json.ts'
+import type { SourceOf } from './sources.ts'
+
+export type PanelQueries = Readonly<{
+  queries: readonly QueryData[]
+  /** The Prometheus data sources of the queries that are not hidden. */
+  sources: readonly string[]
+  /** Their other data sources. */
+  others: readonly string[]
+  /** Including those of a panel whose transformed results this one shows. */
+  transformations: readonly Json[]
+}>
+
+export function queriesOf(panel: Json, sourceOf: SourceOf, byId: ReadonlyMap<number, Json>, depth = 0): PanelQueries {
+  const source = sourceOf(panel['datasource'])
+  const [sources, others] = [new Set<string>(), new Set<string>()]
+  let transformations = recordsOf(panel['transformations'])
+  const queries = recordsOf(panel['targets']).flatMap((target, i): readonly QueryData[] => {
+    const given = 'datasource' in target ? sourceOf(target['datasource']) : source
+    const { kind, name } = given.kind === '' || (given.kind === 'mixed' && source.kind !== 'mixed') ? source : given
+    if (kind === 'panel') {
+      const other = byId.get(numberOf(target['panelId']) ?? -1)
+      if (other === undefined || depth > 3) return []
+      const borrowed = queriesOf(other, sourceOf, byId, depth + 1)
+      for (const one of borrowed.sources) sources.add(one)
+      for (const one of borrowed.others) others.add(one)
+      if (target['withTransforms'] === true) transformations = [...borrowed.transformations, ...transformations]
+      return borrowed.queries
+    }
+    if (kind === 'other') {
+      if (target['hide'] !== true) others.add(name)
+      return []
+    }
+    const expr = textOf(target['expr'])
+    if (expr.trim() === '') {
+      if (kind === '' && Object.keys(target).some((key) => ['query', 'rawSql', 'measurement', 'target'].includes(key)))
+        others.add('another data source')
+      return []
+    }
+    // The data source of a panel takes precedence over those that are left in its queries
+    if (target['hide'] !== true) sources.add((source.kind !== 'other' && source.name) || given.name)
+    const isInstant = target['instant'] === true
+    return [
+      {
+        ref: textOf(target['refId']) || 'ABCDEFGHIJKLMNOPQRSTUVWXYZ'[i % 26]!,
+        expr,
+        legend: textOf(target['legendFormat']),
+        interval: textOf(target['interval']),
+        factor: Math.max(1, numberOf(target['intervalFactor']) ?? 1),
+        isInstant,
+        isRange: !isInstant || target['range'] === true,
+        format: textOf(target['format'], 'time_series'),
+        isHidden: target['hide'] === true,
+        ...(target['exemplar'] === true && { showsExemplars: true }),
+      },
+    ]
+  })
+  return { queries, sources: [...sources], others: [...others], transformations }
+}

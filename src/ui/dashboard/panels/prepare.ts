@@ -1,0 +1,32 @@
+// Turns the responses to a panel's queries into the frames that it shows. This code is loaded while the first queries run.
+import type { PanelData, PanelKind } from '../../../../protocols/http/dashboards.ts'
+import { itemsOf, requestPatterns, type Item } from '../fields.ts'
+import { framesOf, nonCumulative, withPadding, type Frame } from '../frames.ts'
+import { settlePatterns } from '../patterns/patterns.ts'
+import type { PanelRequest } from '../queries.ts'
+import type { QueryResponse } from '../requests.ts'
+
+/** These panels show steps without a sample as gaps. */
+const withGaps: readonly PanelKind[] = ['graph', 'timeline', 'heat']
+
+export async function preparedFrames(
+  panel: PanelData,
+  answers: readonly (QueryResponse & Readonly<{ request: PanelRequest }>)[],
+): Promise<Readonly<{ frames: readonly Frame[]; untransformed: readonly Frame[]; items: readonly Item[] }>> {
+  const hasSeveral = panel.queries.filter(({ format, isHidden }) => format === 'table' && !isHidden).length > 1
+  const untransformed = answers.flatMap(({ request, data }) => {
+    const frames = framesOf(request, data, hasSeveral)
+    // A heat map subtracts the buckets itself, because it also adds up histograms with different bounds
+    return request.query.format === 'heatmap' && panel.kind !== 'heat' ? nonCumulative(frames) : frames
+  })
+  // Few panels have transformations, so their code is loaded separately
+  const tables = panel.transformations.length > 0 ? await import('../transformations/tables.ts') : null
+  for (;;) {
+    const changed = tables?.transformed(untransformed, panel.transformations) ?? untransformed
+    const frames = withGaps.includes(panel.kind) ? changed.map(withPadding) : changed
+    const items = itemsOf(panel, frames)
+    requestPatterns(panel, items)
+    // A pattern that runs in the worker may not have its result yet
+    if (!(await settlePatterns())) return { frames, untransformed, items }
+  }
+}

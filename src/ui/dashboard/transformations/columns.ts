@@ -1,0 +1,46 @@
+// What transformations have in common: making columns, finding them, and choosing rows.
+import { nameOf, type Field, type Frame } from '../frames.ts'
+import type { Cell } from '../reduce.ts'
+import type { Options } from './options.ts'
+
+export type Transform = (frames: readonly Frame[], options: Options) => readonly Frame[]
+
+const kindOf = (values: readonly Cell[]): Field['kind'] => (values.some((value) => typeof value === 'string') ? 'string' : 'number')
+
+export const column = (name: string, values: readonly Cell[], kind = kindOf(values)): Field => ({
+  name,
+  kind,
+  values,
+  labels: {},
+  legend: '',
+})
+
+export const columnOf = <T>(name: string, rows: readonly T[], value: (row: T) => Cell | undefined, kind?: Field['kind']): Field =>
+  column(name, rows.map((row) => value(row) ?? null), kind) // prettier-ignore
+
+/** The indexes of all rows. */
+export const rowsOf = ({ fields }: Frame): number[] => Array.from(fields[0]?.values ?? [], (_, i) => i)
+
+/** An index outside of the column gives an empty cell. */
+export const atRows = (field: Field, rows: readonly number[]): Field => ({ ...field, values: rows.map((i) => field.values[i] ?? null) })
+
+export const withRows = (frame: Frame, rows: readonly number[]): Frame => ({
+  ...frame,
+  fields: frame.fields.map((field) => atRows(field, rows)),
+})
+
+export const eachField = (frames: readonly Frame[], change: (field: Field, frame: Frame) => Field): readonly Frame[] =>
+  frames.map((frame) => ({ ...frame, fields: frame.fields.map((field) => change(field, frame)) }))
+
+export const shownAs = (name: string, frame: Frame): Field | undefined => frame.fields.find((field) => nameOf(field, frame) === name)
+
+export const isTime = ({ kind }: Field): boolean => kind === 'time'
+
+/** The name by which later transformations and overrides select a frame that was made from others. */
+export const refOf = (id: string, frames: readonly Frame[]): string => [id, ...frames.map(({ ref }) => ref)].join('-')
+
+/** A cell as calculations and comparisons take it. NaN if it has no number. */
+export function numberAt({ values, isEmptyZero = false }: Field, row: number): number {
+  const value = values[row] ?? null
+  return value === null && !isEmptyZero ? NaN : Number(value)
+}

@@ -1,0 +1,69 @@
+// Transformations that reduce several rows to one.
+import { reducerTitle } from '../../../../protocols/http/dashboard-reducers.ts'
+import { isNamed, nameOf, type Field } from '../frames.ts'
+import { reduced } from '../reduce.ts'
+import { atRows, column, columnOf, isTime, refOf, rowsOf, type Transform } from './columns.ts'
+import { boolean, record, text, texts } from './options.ts'
+
+/** These reducers give a time for times. For other columns, the kind follows from the results. */
+const kindAfter = (reducer: string, field: Field): 'time' | undefined =>
+  isTime(field) && /^(first|last|min|max|mean|median)/.test(reducer) ? 'time' : undefined
+
+const labelNamesOf = (fields: readonly Field[]): string[] => [...new Set(fields.flatMap(({ labels }) => Object.keys(labels)))]
+
+export const groupBy: Transform = (frames, options) => {
+  const rules = record(options['fields'])
+  const names = Object.keys(rules).filter((name) => record(rules[name])['operation'] === 'groupby')
+  if (names.length === 0) return frames
+  return frames.flatMap((frame) => {
+    const keys = frame.fields.filter((field) => isNamed(names, field, frame))
+    if (keys.length === 0) return []
+    const groups = [...Map.groupBy(rowsOf(frame), (i) => JSON.stringify(keys.map(({ values }) => values[i] ?? ''))).values()]
+    const results = frame.fields.flatMap((field) => {
+      // Among several frames, Grafana does not use the legends here
+      const name = frames.length > 1 ? field.title || field.name : nameOf(field, frame)
+      const { operation, aggregations } = record(rules[name] ?? rules[field.name])
+      const isWanted = operation === 'aggregate' || (operation === 'groupby' && texts(aggregations).join() === 'count')
+      return texts(isWanted ? aggregations : []).map((reducer) =>
+        columnOf(`${name} (${reducer})`, groups, (rows) => reduced(atRows(field, rows).values, reducer), kindAfter(reducer, field)),
+      )
+    })
+    const firstRows = groups.map(([first]) => first!)
+    return [{ ...frame, fields: [...keys.map((key) => atRows(key, firstRows)), ...results] }]
+  })
+}
+
+export const reduce: Transform = (frames, options) => {
+  const reducers = texts(options['reducers'] ?? ['max'])
+  if (reducers.length === 0) return frames
+  if (options['mode'] === 'reduceFields') {
+    const results = (field: Field): Field[] =>
+      reducers.map((reducer) => {
+        const { kind, values } = column('', [reduced(field.values, reducer)], kindAfter(reducer, field))
+        return { ...field, kind, values, labels: { ...field.labels, ...(reducers.length > 1 && { reducer: reducerTitle(reducer) }) } }
+      })
+    const isWanted = (field: Field): boolean => !isTime(field) || boolean(options['includeTimeField'])
+    return frames.map((frame) => ({ ...frame, fields: frame.fields.filter(isWanted).flatMap(results) }))
+  }
+  const hasLabels = boolean(options['labelsToFields'])
+  const rows = frames.flatMap((frame) =>
+    frame.fields.filter((field) => !isTime(field)).map((field) => (hasLabels ? field : { ...field, name: nameOf(field, frame) })),
+  )
+  const fields = [
+    columnOf('Field', rows, ({ name }) => name),
+    ...labelNamesOf(hasLabels ? rows : []).map((name) => columnOf(name, rows, ({ labels }) => labels[name])),
+    ...reducers.map((reducer) => columnOf(reducerTitle(reducer), rows, ({ values }) => reduced(values, reducer))),
+  ]
+  return [{ ref: refOf('reduce', frames), fields }]
+}
+
+/** A row for each series, with the value that Grafana writes beside its sparkline. */
+export const timeSeriesTable: Transform = (frames, options) =>
+  [...Map.groupBy(frames, ({ ref }) => ref)].flatMap(([ref, own]) => {
+    if (own.some(({ fields }) => fields.some(({ kind }) => kind === 'string'))) return own
+    const rows = own.flatMap(({ fields }) => fields.filter(({ kind }) => kind === 'number'))
+    const reducer = text(record(options[ref])['stat']) || 'lastNotNull'
+    const names = labelNamesOf(rows).filter((name) => name !== '__name__')
+    const trend = columnOf(`Trend #${ref}`, rows, ({ values }) => reduced(values, reducer))
+    return [{ ref, fields: [...names.map((name) => columnOf(name, rows, ({ labels }) => labels[name] ?? '')), trend] }]
+  })

@@ -1,0 +1,11 @@
+// The number in a formatted value.
+
+export type Format = (value: number, decimals: number | undefined) => string
+
+/** Three significant digits without trailing zeros, unless the number of decimals is given. */
+export const digits: Format = (value, decimals) => {
+  const places = Math.max(0, Math.min(20, decimals ?? 2 - Math.floor(Math.log10(Math.abs(value)))))
+  const rounded = Math.round(value * 10 ** places) / 10 ** places
+  if (Math.abs(value) >= 1e21) return value.toExponential(2)
+  return decimals === undefined ? String(rounded) : rounded.toFixed(places)
+}

@@ -1,0 +1,46 @@
+// The formats of variables, such as `${pods:csv}` or `${__to:date:YYYY-MM}`.
+import type { VariableFormat } from '../../../../protocols/http/dashboard-syntax.ts'
+import { dateText } from '../../time/date-format.ts'
+
+/** `isList`: the variable can have several values, which some formats show even for one. */
+export type Values = Readonly<{ name: string; values: readonly string[]; isList: boolean }>
+type Format = (given: Values, parameters: readonly string[]) => string
+
+const strictly = (encoded: string): string => encoded.replace(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`)
+const component = (text: string): string => strictly(encodeURIComponent(text))
+const braced = ({ values, isList }: Values): string => (isList ? `{${values.join()}}` : values.join())
+const entities: Readonly<Record<string, string>> = { '&': 'amp', '<': 'lt', '>': 'gt', '"': 'quot', "'": '#39' }
+
+const asParameters: Format = ({ name, values }, [key, prefix = '']) =>
+  values.map((value) => `${component(key || name)}=${component(prefix + value)}`).join('&')
+
+export const formats: Readonly<Record<Exclude<VariableFormat, 'text'>, Format>> = {
+  raw: ({ values }) => values.join(),
+  csv: ({ values }) => values.join(),
+  pipe: ({ values }) => values.join('|'),
+  join: ({ values }, [separator]) => values.join(separator),
+  distributed: ({ name, values }) => values.join(`,${name}=`),
+  glob: (given) => braced({ ...given, isList: given.values.length > 1 }),
+  json: ({ values, isList }) => (isList ? JSON.stringify(values) : values.join()),
+  html: ({ values }) => values.join(', ').replace(/[&<>"']/g, (sign) => `&${entities[sign]!};`),
+  doublequote: ({ values }) => values.map((value) => `"${value.replaceAll('"', '\\"')}"`).join(),
+  singlequote: ({ values }) => values.map((value) => `'${value.replaceAll("'", "\\'")}'`).join(),
+  sqlstring: ({ values }) => values.map((value) => `'${value.replaceAll("'", "''").replaceAll('"', '\\"')}'`).join(),
+  percentencode: (given) => component(braced(given)),
+  uriencode: (given) => strictly(encodeURI(braced(given))),
+  queryparam: (given) => asParameters(given, [`var-${given.name}`]),
+  customqueryparam: asParameters,
+  regex({ values }) {
+    const escaped = values.map((value) => value.replace(/[\\^$*+?.()|[\]{}/]/g, '\\$&'))
+    return escaped.length === 1 ? escaped[0]! : `(${escaped.join('|')})`
+  },
+  lucene({ values, isList }) {
+    const escaped = values.map((value) => (Number.isNaN(Number(value)) ? value.replace(/[-!*+=<>\s&|()[\]{}^~?:\\/"]/g, '\\$&') : value))
+    return isList ? `("${escaped.join('" OR "')}")` : escaped.join()
+  },
+  date({ values }, parameters) {
+    const [ms, pattern] = [Number.parseInt(values.join()), parameters.join(':') || 'iso']
+    if (pattern === 'iso') return new Date(ms).toJSON() ?? 'NaN'
+    return pattern === 'ms' ? String(ms) : pattern === 'seconds' ? String(Math.round(ms / 1000)) : dateText(ms, pattern)
+  },
+}
