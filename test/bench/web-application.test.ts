@@ -43,6 +43,9 @@ it('loads any page with less than 60 KB, and the editor with less than 170 KB', 
   /** A part that a page loads later may import from that page, which is there already. */
   const loadedWith = (chunk: string): string[] => {
     const before = isPage(chunk) ? [] : [...closure(chunk)].filter(isPage).flatMap((page) => [...closure(page)])
+    // No panel is drawn before the code that prepares its data, which is a part with a limit of its own
+    const preparation = names.find((name) => name.startsWith('prepare-'))!
+    if (chunk !== preparation && before.some((name) => /^dashboard-[\w-]{8}\.js$/.test(name))) before.push(...closure(preparation))
     return [...closure(chunk)].filter((name) => !before.includes(name))
   }
   const bytesOf = (chunk: string): number =>

@@ -30,7 +30,7 @@ const cases = [
   ['a footer of a column', table(withDefaults({ custom: { footer: { reducers: ['sum'] } } })), /Total 110$/],
   ['one source', stat('vector(1)', { datasource: 'prod' }), /^not shown: the data source prod/],
   ['another source', stat('vector(1)', { datasource: 'staging' }), /^not shown: the data source staging/],
-] // prettier-ignore
+] as const // prettier-ignore
 
 const dashboard = {
   timezone: 'Asia/Tokyo',
