@@ -2,7 +2,6 @@
 // Nodes take their data directories along, and both versions work together meanwhile. The checkout must have the release's commit.
 // The scenario bounds the gaps in scrapes and evaluations, so it needs a machine that runs nothing else.
 import { afterAll, expect, it } from 'vitest'
-import { isLong } from '../support/long-tests.ts'
 import { ownLauncher } from '../../src/cli/chaos/installation.ts'
 import { runScenario } from '../../src/cli/chaos/scenario.ts'
 import { natsMissing } from '../support/nats/server.ts'
@@ -21,7 +20,7 @@ it.skipIf(launcher === '')('a hive is upgraded from the last release', { timeout
       name: 'upgrade',
       about: 'each node is stopped, and started as this version',
       needs: { natsServers: 1, nodes: 3, alertmanagers: 1, launcher },
-      seconds: isLong ? 10 : 5,
+      seconds: 10,
       async run({ installation, wait }) {
         installation.launcher = ownLauncher
         for (const node of installation.nodes) {
