@@ -287,7 +287,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       return { body: true }
     },
     async sealRecords({ shard, records, directory }) {
-      const unapplied = new HintedRecords(state.ports.disk, state.head.options)
+      const unapplied = new HintedRecords(state.ports.disk, state.head.options, state.ports.clock)
       for (const record of records) unapplied.apply(shard, shards.get(shard), record)
       await cuts.writeHeads(directory, unapplied.shards())
       return done

@@ -79,7 +79,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const snapshots = new WorkerSnapshots({ ...ofBlocks, dataDirectory: setup.dataDirectory, chunks, deletions, manifests, schedule, send })
 
   const metrics = new MetricsRegistry()
-  const hinted = new HintedRecords(disk, head.options)
+  const hinted = new HintedRecords(disk, head.options, clock)
   const recent = new RecentSamples(head, clock, setup.hive !== undefined)
   const open = new WorkerShards({
     ...ofBlocks,

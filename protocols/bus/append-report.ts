@@ -4,7 +4,13 @@
 export type EntryRange = [shard: number, sequence: number, from: number, to: number]
 
 /** What a query does not see of one publisher: `unfinished`, and by shard all records after `sequences`. */
-export type HiddenAppends = Readonly<{ publisher: number; sequences: readonly number[]; unfinished: readonly EntryRange[] }>
+export type HiddenAppends = Readonly<{
+  publisher: number
+  sequences: readonly number[]
+  unfinished: readonly EntryRange[]
+  /** The newest record of each shard whose appends have stopped waiting for its ack. Releases up to 0.5 omit it. */
+  unacked?: readonly (readonly [shard: number, sequence: number])[]
+}>
 
 /** One node's part of a read index. `led`: the shards for which it has all acknowledged records. */
 export type ShardProgress = Readonly<{ revision: number; offsets: readonly number[]; led: readonly number[] }>

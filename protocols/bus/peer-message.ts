@@ -72,6 +72,8 @@ export type PeerRequest =
   | Readonly<{ kind: 'sent'; shard: ShardId }>
   /** Checks that a node is reachable. The response is its uptime in milliseconds, which reveals a restart. */
   | Readonly<{ kind: 'ping' }>
+  /** Requests the node's unfinished appends, if NATS does not deliver them. */
+  | Readonly<{ kind: 'appends' }>
   /** Requests the node's `PeerView` of some shards. It replaces information from NATS when that is unavailable or lost. */
   | Readonly<{ kind: 'look'; shards: readonly ShardId[]; revision: number }>
 

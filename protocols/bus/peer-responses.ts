@@ -2,6 +2,7 @@
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import type { BackupFile } from '../http/backup-responses.ts'
 import type { NodeVerification } from '../http/verification-responses.ts'
+import type { HiddenAppends } from './append-report.ts'
 import type { Drains, ExtractResponse, FileTransfer, GossipResponse, PeerRequest, PeerView, ShardTransfer } from './peer-message.ts'
 import type { ImportState } from './repair-messages.ts'
 
@@ -48,6 +49,7 @@ export type PeerResponses = Readonly<{
   /** Encoded as on NATS (src/replication/sending/sent-positions.ts). Null if the node knows none. */
   sent: Uint8Array | null
   ping: number
+  appends: HiddenAppends
   look: PeerView
 }>
 
@@ -59,7 +61,7 @@ export type OlderResponses = Readonly<{
   look: Pick<PeerView, 'isCutOff' | 'ends' | 'table'> & Partial<PeerView>
   copy: FileTransfer & Partial<ShardTransfer>
 }> &
-  Partial<Pick<PeerResponses, 'early' | 'snapshot' | 'window' | 'gossip' | 'verify' | 'pushgateway'>>
+  Partial<Pick<PeerResponses, 'early' | 'snapshot' | 'window' | 'gossip' | 'verify' | 'pushgateway' | 'appends'>>
 
 /** Gives a request to run an operation the type of that operation's response. `response` exists only for the compiler. */
 export type RespondedBy<Response> = Readonly<{ response: Response }>

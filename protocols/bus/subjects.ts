@@ -67,7 +67,7 @@ export const subjects = {
   process: (hive: string, node: NodeId) => requestSubject<null, string>(`hive.process.${hive}.${node}`),
   /** Takes the checksum that the requester knows, and returns null if that is current. The last inventory stays in use. */
   inventory: (node: NodeId) => requestSubject<number | null, InventoryListing | null>(`hive.inventory.${node}`),
-  /** Sent by each query. After 0.5 s the query continues, and may see a part of an append. */
+  /** Sent by each query. After 0.5 s a rule asks by HTTP. Other queries continue, and may see a part of an append. */
   appends: (node: NodeId) => requestSubject<null, AppendReport>(`hive.appends.${node}`),
   /** Returns a timeline for each claim. The requester tries the next node, and finally runs the election itself. */
   pairElections: (node: NodeId) => requestSubject<readonly Claim[], Timeline[]>(`pairs.${node}`),

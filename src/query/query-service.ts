@@ -52,7 +52,7 @@ export type QueryServiceOptions = Readonly<{
   /** All sources of samples. */
   queryable: Queryable
   /** The appends that a query that begins now must not see. Default: none. */
-  isolation?: () => Promise<Visibility>
+  isolation?: (isRule?: boolean) => Promise<Visibility>
   clock: Clock
   logger: Logger
   metrics: MetricsRegistry
@@ -465,7 +465,7 @@ export class QueryService {
     const read = new Read(signal, span)
     const coordinator = this.#turn++ % workers.count
     const pushdownFromMs = await queryable.pushdownFromMs(request)
-    const isolating = this.#options.isolation?.()
+    const isolating = this.#options.isolation?.(signal.rank.priority === priorities.rule)
     let stage = await workers.request(coordinator, operations.queryStart, { ...request, pushdownFromMs }, signal)
     let id: number | null = null
     let canBatch = true

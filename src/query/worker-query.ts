@@ -101,8 +101,6 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
   const { head, blocks, pages, queryMemory, queried, recent } = state
   /** Queries that wait for their next request: single ones, and batches. */
   const coordinated = new Map<number, readonly Coordinated[]>()
-  const sourceOf = (view: ReadView, { shards }: RequestContext, more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
-    storedSeries(state, { view, shards, fromMs }, more)
   return {
     *query(request, context) {
       const vectors: VectorResponse[] = []
@@ -129,16 +127,19 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     },
     *runLeaves({ leaves, starts, mayEncode, request, remote, localFromMs, isolation }, context) {
       const view = head.views.open(recent.capsOf(isolation))
+      const hints = state.hinted.openParts(context.shards, isolation)
+      const sourceOf = (more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
+        storedSeries(state, { view, shards: context.shards, fromMs, hints: hints.parts }, more)
       try {
         let budget = budgetOf(request, context.memory, view, context)
         const { total, isMeant } = blocks.hashFilter(context.shards)
-        const local = sourceOf(view, context)
+        const local = sourceOf()
         const packed: ReturnType<typeof packLeafResult>[] = []
         for (const [i, leaf] of leaves.entries()) {
           if (i > 0 && starts?.includes(i)) budget = budgetOf(request, context.memory, view, context)
           queried.queried(leaf.matchers)
           const elsewhere = remote?.[i] ?? []
-          const source = elsewhere.length === 0 ? local : sourceOf(view, context, [remotePart(elsewhere, total, isMeant)], localFromMs?.[i])
+          const source = elsewhere.length === 0 ? local : sourceOf([remotePart(elsewhere, total, isMeant)], localFromMs?.[i])
           const coverage = leaf.notesCoverage === true ? new Uint8Array(leaf.grid.steps) : null
           const plain = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
           const result = yield* pushdownSteps(leaf, plain, budget)
@@ -155,6 +156,7 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
         for (const { message } of packed) budget.reserve(copiedBytes(message.labels) + copiedBytes(message.result.raw))
         return { body: messages, transfer: packed.flatMap(({ transfer }) => transfer) }
       } finally {
+        hints.close()
         view.close()
       }
     },
@@ -213,7 +215,7 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
   /** Evaluates a query whose series are all in this worker. */
   function* wholeSteps(query: Coordinated, view: ReadView): Steps<WorkerResponse<FinalResponse>> {
     const { request, planned, evaluation, budget, timing, context } = query
-    const source = sourceOf(view, context)
+    const source = storedSeries(state, { view, shards: context.shards })
     for (const { leaf } of planned.leaves) queried.queried(leaf.matchers)
     if (request.form === 'cost') {
       for (const [i, leaf] of sampledLeaves(planned).entries()) evaluation.count(i, [yield* leafSteps(leaf, source, budget)])

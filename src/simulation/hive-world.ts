@@ -345,8 +345,8 @@ export class HiveWorld {
     let place = places.get(name)
     if (place?.isWanted === true) return
     const whole = place?.whole ?? simulatedDisk(this.#rng.fork())
-    const { skewMs, syncMs } = place?.machine ?? { skewMs: 0, syncMs: 0 }
-    const machine = Object.assign(new Machine(this.clock, whole), { skewMs, syncMs })
+    const { skewMs, syncMs, distanceMs } = place?.machine ?? { skewMs: 0, syncMs: 0, distanceMs: 0 }
+    const machine = Object.assign(new Machine(this.clock, whole), { skewMs, syncMs, distanceMs })
     if (place === undefined) places.set(name, (place = { name, whole, machine, running: null, end: () => {}, isWanted: true }))
     else Object.assign(place, { machine, isWanted: true })
     const begun = place
@@ -412,7 +412,7 @@ export class HiveWorld {
     unserve = this.network.serve(name, ({ headers, body }) => {
       const closed = new Cancel()
       const respond = () => member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
-      return machine.arrive(new Promise((resolve) => machine.pass(() => resolve(respond()))))
+      return machine.exchange(() => new Promise((resolve) => machine.pass(() => resolve(respond()))))
     })
     const incidents = new Incidents(this.#configuration(this.newestVersion).settings, { ...ports, hive: member.incidentGossip })
     const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, { hive: member.gossip, incidents: incidents.recorder })

@@ -1,4 +1,5 @@
 // A machine of a simulated hive, with its clock, disk and network. It can stand still, be slow, have a wrong clock, and crash.
+import type { BusReply } from '../../cluster/ports.ts'
 import type { SimulatedConnection } from '../../cluster/simulated/nats.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Disk, DiskFile } from '../ports/disk.ts'
@@ -17,6 +18,10 @@ export class Machine {
   skewMs = 0
   /** Additional time that a sync takes. */
   syncMs = 0
+  /** Additional time that a message takes to or from this machine. */
+  distanceMs = 0
+  /** When the last delayed message arrives. Later ones must not overtake it. */
+  #arrivalMs = -Infinity
   readonly #world: Clock
   #isDead = false
   #isPaused = false
@@ -65,6 +70,21 @@ export class Machine {
     })
   }
 
+  /** Like `pass`, for a message to or from this machine. */
+  #travel(task: () => void): void {
+    const nowMs = this.#world.monotonicMs()
+    if (this.distanceMs === 0 && nowMs > this.#arrivalMs) return this.pass(task)
+    this.#arrivalMs = Math.max(this.#arrivalMs + 0.001, nowMs + this.distanceMs)
+    this.clock.after(this.#arrivalMs - nowMs, task)
+  }
+
+  /** Runs a request from or to this machine. The request and its response each travel its distance. */
+  exchange<T>(request: () => Promise<T>): Promise<T> {
+    if (this.distanceMs === 0) return this.arrive(request())
+    const travel = (): Promise<void> => new Promise((resolve) => this.#travel(resolve))
+    return travel().then(request).finally(travel)
+  }
+
   pause(): void {
     this.#isPaused = true
   }
@@ -90,7 +110,7 @@ export class Machine {
     return {
       client: (options) => {
         const client = inner.client(options)
-        return { request: (request) => this.arrive(client.request(request)), close: () => client.close() }
+        return { request: (request) => this.exchange(() => client.request(request)), close: () => client.close() }
       },
     }
   }
@@ -99,22 +119,24 @@ export class Machine {
   connection({ bus, log, table, sent }: Connection): Connection {
     return {
       bus: {
-        publish: (subject, message) => bus.publish(subject, message),
-        subscribe: (subject, handler, queue) => bus.subscribe(subject, (message, reply) => this.pass(() => handler(message, reply)), queue),
-        request: (subject, message, deadlineMs) => this.arrive(bus.request(subject, message, deadlineMs)),
+        publish: (subject, message) =>
+          this.distanceMs === 0 ? bus.publish(subject, message) : this.#travel(() => bus.publish(subject, message)),
+        subscribe: (subject, handler, queue) =>
+          bus.subscribe(subject, (message, reply) => this.#travel(() => handler(message, this.#replyFromHere(reply))), queue),
+        request: (subject, message, deadlineMs) => this.exchange(() => bus.request(subject, message, deadlineMs)),
         stream: (subject, message, deadlineMs) => bus.stream(subject, message, deadlineMs),
       },
       log: {
         recordBytesMax: log.recordBytesMax,
-        append: (shard, record, id) => this.arrive(log.append(shard, record, id)),
+        append: (shard, record, id) => this.exchange(() => log.append(shard, record, id)),
         read: (shard, from) => log.read(shard, from),
         follow: (shard, from, handler, failed, room) => {
           let isOver = false
           const cancel = log.follow(
             shard,
             from,
-            (record) => this.pass(() => isOver || handler(record)),
-            (why) => this.pass(() => isOver || failed(why)),
+            (record) => this.#travel(() => isOver || handler(record)),
+            (why) => this.#travel(() => isOver || failed(why)),
             room,
           )
           return () => {
@@ -124,22 +146,38 @@ export class Machine {
         },
         end: (shard) => log.end(shard),
         first: (shard) => log.first(shard),
-        trim: (shard, before) => this.arrive(log.trim(shard, before)),
-        refresh: (shard) => this.arrive(log.refresh(shard)),
-        isThere: (shard) => this.arrive(log.isThere(shard)),
+        trim: (shard, before) => this.exchange(() => log.trim(shard, before)),
+        refresh: (shard) => this.exchange(() => log.refresh(shard)),
+        isThere: (shard) => this.exchange(() => log.isThere(shard)),
         expect: (shard, first) => log.expect(shard, first),
-        restart: (shard, first) => this.arrive(log.restart(shard, first)),
+        restart: (shard, first) => this.exchange(() => log.restart(shard, first)),
         close: () => log.close(),
       },
       table: {
-        read: () => this.arrive(table.read()),
-        write: (value, expected) => this.arrive(table.write(value, expected)),
-        watch: (handler) => table.watch((value) => this.pass(() => handler(value))),
+        read: () => this.exchange(() => table.read()),
+        write: (value, expected) => this.exchange(() => table.write(value, expected)),
+        watch: (handler) => table.watch((value) => this.#travel(() => handler(value))),
       },
       sent: (name) => {
         const value = sent(name)
-        return { read: () => this.arrive(value.read()), write: (bytes, expected) => this.arrive(value.write(bytes, expected)) }
+        return {
+          read: () => this.exchange(() => value.read()),
+          write: (bytes, expected) => this.exchange(() => value.write(bytes, expected)),
+        }
       },
+    }
+  }
+
+  #replyFromHere(reply: BusReply): BusReply {
+    if (this.distanceMs === 0) return reply
+    return {
+      get wanted() {
+        return reply.wanted
+      },
+      send: (message) => this.#travel(() => reply.send(message)),
+      end: () => this.#travel(() => reply.end()),
+      fail: (thrown) => this.#travel(() => reply.fail(thrown)),
+      room: () => reply.room(),
     }
   }
 

@@ -22,6 +22,7 @@ export function currentResponse(node: NodeId, request: PeerRequest, response: un
     case 'early':
     case 'snapshot':
       return response ?? []
+    case 'appends':
     case 'window':
     case 'gossip':
       return response ?? refuse(`node ${node} has an older version`)

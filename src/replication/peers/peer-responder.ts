@@ -20,6 +20,7 @@ import type {
 } from '../../../protocols/bus/peer-message.ts'
 import { randomHex } from '../../../actors/membership/joining.ts'
 import { operations, type Operation } from '../../storage/shared/operations.ts'
+import type { LogAppender } from '../../storage/main/appender.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { addHints } from '../spooling/hint-sender.ts'
 import { transferredFiles } from '../replicas/replica-fetcher.ts'
@@ -39,6 +40,7 @@ import type { Base, PeerResponse } from '../../../protocols/bus/peer-responses.t
 
 export type PeerResponderDependencies = Readonly<{
   workers: StorageWorkers
+  appender: Pick<LogAppender, 'hidden'>
   replicas: Pick<ShardReplicas, 'isInUse'>
   own: OwnReplicas
   membership: Membership
@@ -146,6 +148,8 @@ export class PeerResponder {
         return this.#deps.sentOf(request.shard)
       case 'ping':
         return this.#deps.clock.monotonicMs() - this.#startMs
+      case 'appends':
+        return this.#deps.appender.hidden()
       case 'look':
         return this.#deps.own.view(request.shards, request.revision)
     }

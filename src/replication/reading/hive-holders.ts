@@ -25,7 +25,7 @@ import { absentPeerMs, longDeadlineMs, partitionedMs, settledMs, viewDeadlineMs 
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { QueryLosses } from '../repair/query-losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
-import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
+import type { HiddenAppends, ShardProgress } from '../../../protocols/bus/append-report.ts'
 import { operationRequest } from '../peers/operation-request.ts'
 import type { ReadIndex } from '../../storage/shared/isolation.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
@@ -151,6 +151,10 @@ export class HiveHolders implements SeriesHolders {
 
   progress(): ShardProgress | null {
     return this.#own.progress()
+  }
+
+  appendsOf(node: NodeId, timeoutMs: number): Promise<HiddenAppends> {
+    return this.#peers.request(node, { kind: 'appends' }, timeoutMs)
   }
 
   /**

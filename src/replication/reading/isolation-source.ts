@@ -6,47 +6,52 @@ import type { Bus } from '../../../cluster/ports.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
-import { sendRequest, serve } from '../../../cluster/messaging.ts'
+import { serve } from '../../../cluster/messaging.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { ReadIndex, Visibility } from '../../storage/shared/isolation.ts'
 import type { SeriesHolders } from '../../storage/shared/operations.ts'
+import type { MetricsRegistry } from '../../base/metrics.ts'
+import { AppendReports } from './append-reports.ts'
 
-type Hive = Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned'> }>
-
-const deadlineMs = 500
-/** How long a node that has not responded is skipped, so that not every query waits for the deadline. */
-const skipMs = 3_000
+type Hive = Readonly<{ bus: Bus; membership: Membership; holders: SeriesHolders; metrics: MetricsRegistry }>
 
 /** Serves the other nodes until the bus is closed. The returned function never rejects. @param hive null for a lone node. */
-export function isolationSource(
-  own: () => HiddenAppends,
-  clock: Clock,
-  hive: Hive | null,
-  holders?: SeriesHolders,
-): () => Promise<Visibility> {
+export function isolationSource(own: () => HiddenAppends, clock: Clock, hive: Hive | null): (isRule?: boolean) => Promise<Visibility> {
   if (hive === null) return async () => ({ isolation: [own()] })
-  const { bus, membership } = hive
-  const report = (): AppendReport => ({ ...own(), progress: holders?.progress?.() })
+  const { bus, membership, holders, metrics } = hive
+  const report = (): AppendReport => ({ ...own(), progress: holders.progress?.() })
   serve(bus, subjects.appends(membership.number), report)
-  const skippedUntilMs = new Map<number, number>()
-  const request = async (node: number): Promise<AppendReport | null> => {
-    if (node === membership.number || !membership.isAlive(node) || clock.monotonicMs() < (skippedUntilMs.get(node) ?? 0)) return null
-    try {
-      return await sendRequest(bus, subjects.appends(node), null, deadlineMs)
-    } catch {
-      skippedUntilMs.set(node, clock.monotonicMs() + skipMs)
-      return null
-    }
-  }
-  return async () => {
-    const { table, isPartitioned } = membership
+  const waited = metrics.counter(
+    'promhive_cluster_isolation_wait_seconds_total',
+    'Time that queries of rules have waited for other nodes to list their unfinished appends.',
+  )
+  const missed = metrics.counter(
+    'promhive_cluster_isolation_failures_total',
+    'Queries of rules that may have seen a part of a scrape, because a live node did not list its unfinished appends.',
+  )
+  const deps = { bus, membership, clock, requestByHttp: holders.appendsOf!.bind(holders) }
+  const peers: AppendReports[] = []
+  return async (isRule = false) => {
+    const { table } = membership
     // Older nodes ignore isolation, so disable it until all are upgraded
     if (!allRead(table, recordFormats.isolation)) return { isolation: [] }
-    if (isPartitioned) return { isolation: [own()] }
-    const reports = new Map(await Promise.all(table.nodes.map(async ({ number }) => [number, await request(number)] as const)))
+    const startMs = clock.monotonicMs()
+    const requests = table.nodes.map(async ({ number, state }) => {
+      if (number === membership.number || (state === 'left' && !membership.isAlive(number))) return [number, null] as const
+      const peer = (peers[number] ??= new AppendReports(number, deps))
+      return [number, await (isRule ? peer.forRule() : peer.forClient())] as const
+    })
+    const reports = new Map(await Promise.all(requests))
     reports.set(membership.number, report())
-    const isolation = [...reports.values()].filter((one) => one !== null).map(({ progress: _, ...hidden }) => hidden)
+    if (isRule) {
+      waited.inc((clock.monotonicMs() - startMs) / 1000)
+      if (table.nodes.some(({ number, state }) => state !== 'left' && reports.get(number) === null && membership.isAlive(number)))
+        missed.inc()
+    }
+    const isolation = [...reports.values()]
+      .filter((one) => one !== null)
+      .map(({ progress: _, unacked, ...hidden }) => ({ ...hidden, ...(isRule && unacked && { unacked }) }))
     return { isolation, index: readIndex(table, reports) }
   }
 }

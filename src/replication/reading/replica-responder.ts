@@ -13,7 +13,7 @@ import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { Operation } from '../../storage/shared/operations.ts'
+import { operations, type Operation } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { addHints } from '../spooling/hint-sender.ts'
 import type { OwnReplicas } from './hive-holders.ts'
@@ -24,6 +24,8 @@ import type { Offset, ShardId } from '../../model/ids.ts'
 import { affecting, refuseLosses, spansOf } from '../../storage/shared/losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
+import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
+import { UnackedWait } from './unacked-wait.ts'
 
 export type ReplicaResponderDependencies = Readonly<{
   replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf'>
@@ -46,9 +48,14 @@ const appliedPollMs = 5
 
 export class ReplicaResponder implements OwnReplicas {
   readonly #deps: ReplicaResponderDependencies
+  readonly #unacked: UnackedWait
 
   constructor(deps: ReplicaResponderDependencies) {
     this.#deps = deps
+    this.#unacked = new UnackedWait(deps.clock, (records) => {
+      deps.workers.sendDeferred(records.map(({ shard }) => shard))
+      return this.lacks(records)
+    })
   }
 
   get quietMs(): number {
@@ -118,6 +125,7 @@ export class ReplicaResponder implements OwnReplicas {
         await this.#untilApplied(shard, offset, waitMs)
       }),
     )
+    if (operation.name === operations.runLeaves.name) await this.#unacked.wait((request as LeavesRequest).isolation ?? [], shards)
     const isRefused = ({ shard, id }: Loss): boolean =>
       shards.includes(shard) && !accepted.some((one) => one.shard === shard && one.id === id)
     const demandAll = (losses: readonly Loss[]): void => refuseLosses(affecting(losses, spansOf(operation.name, request)).filter(isRefused))

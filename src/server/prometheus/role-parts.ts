@@ -131,7 +131,7 @@ export function createQueries(
   const { clock, metrics, logger } = ports
   const shards = shardsQueryable(storage)
   const own = ports.history === undefined ? shards : withBucket(shards, ports.history, storage.holders)
-  const isolation = isolationSource(storage.appender.hidden, clock, ports.hive, storage.holders)
+  const isolation = isolationSource(storage.appender.hidden, clock, ports.hive && { ...ports.hive, holders: storage.holders, metrics })
   storage.startScaling(isolation)
   return new QueryService({
     clock,

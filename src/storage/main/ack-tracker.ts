@@ -21,7 +21,7 @@ type RecordWaiter = {
 
 interface ShardAcks {
   readonly shard: number
-  readonly outbox: Pick<ShardOutbox, 'open' | 'sending' | 'checkClockBeforeMs'>
+  readonly outbox: Pick<ShardOutbox, 'open' | 'sending' | 'checkClockBeforeMs' | 'unackedSequence'>
   /** Durable records that are not applied yet, by offset, in order. */
   readonly waiting: Map<number, RecordWaiter>
   /** Offset of the newest record that the log has confirmed. */
@@ -104,11 +104,12 @@ export class AckTracker {
       return
     }
     acks.waiting.set(offset, waiter)
-    if (acks.isUnresponsive) this.#stopWaiting(waiter)
+    if (acks.isUnresponsive) this.#stopWaiting(acks, waiter)
     if (!this.#sweeping) this.#sweepLater()
   }
 
-  #stopWaiting(waiter: RecordWaiter): void {
+  #stopWaiting({ outbox }: ShardAcks, waiter: RecordWaiter): void {
+    outbox.unackedSequence = Math.max(outbox.unackedSequence ?? 0, waiter.sequence)
     this.#failIfTooOld(waiter)
     leave(waiter.parts)
     waiter.parts = []
@@ -164,12 +165,13 @@ export class AckTracker {
    * their callers stop waiting. The spool sends these records again.
    */
   replaced(shard: number, first: number): void {
-    const { waiting } = this.#shards[shard]!
+    const acks = this.#shards[shard]!
+    const { waiting } = acks
     for (const [offset, waiter] of waiting) {
       if (offset >= first) break
       waiting.delete(offset)
       this.bytes -= waiter.size
-      this.#stopWaiting(waiter)
+      this.#stopWaiting(acks, waiter)
     }
   }
 
@@ -193,7 +195,8 @@ export class AckTracker {
     acks.outbox.checkClockBeforeMs = Infinity
   }
 
-  #finish({ shard }: ShardAcks, waiter: RecordWaiter, refusals: Uint32Array | null): void {
+  #finish({ shard, outbox }: ShardAcks, waiter: RecordWaiter, refusals: Uint32Array | null): void {
+    if (waiter.sequence >= (outbox.unackedSequence ?? Infinity)) outbox.unackedSequence = null
     this.bytes -= waiter.size
     assert(this.bytes >= 0, 'more bytes were acked than sent')
     if (refusals !== null) passRefusals(shard, waiter, refusals, this.#limits)
@@ -224,7 +227,7 @@ export class AckTracker {
             this.bytes -= waiter.size
           }
           acks.isUnresponsive = true
-          this.#stopWaiting(waiter)
+          this.#stopWaiting(acks, waiter)
         }
       }
       if (left) this.#sweepLater()

@@ -188,6 +188,7 @@ export class RecordSender {
       } else if (result.kind === 'spooled') {
         this.bytes -= size
         giveBackRefs(outbox, record.released, this.#options.clock.monotonicMs(), isRefused)
+        outbox.unackedSequence = record.sequence
         leave(record.parts)
         if (outbox.queue.length === 0) await this.#options.clock.sleep(spooledPauseMs)
       } else {

@@ -28,6 +28,8 @@ export interface ShardOutbox {
   readonly queue: Sealed[]
   /** Records that may have samples of unfinished appends, even if this shard has applied them. */
   unfinished: (Pick<Sealed, 'sequence' | 'parts' | 'floats'> & Readonly<{ sealedMs: number }>)[]
+  /** The newest record whose appends have stopped waiting for its ack; null once it or a later one is acked. */
+  unackedSequence: number | null
   sending: boolean
   /** The record that has left the queue and is not durable yet. */
   inFlight: Sealed | null
@@ -63,6 +65,7 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
     releasedAt: 0,
     queue: [],
     unfinished: [],
+    unackedSequence: null,
     sending: false,
     inFlight: null,
     isDue: false,

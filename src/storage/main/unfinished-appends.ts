@@ -32,5 +32,6 @@ export function hiddenAppends(publisher: number, outboxes: readonly ShardOutbox[
       for (const { histogramFrom, histogramTo } of hidden) add(outbox.shard, sequence, floats + histogramFrom, floats + histogramTo)
     }
   }
-  return { publisher, sequences: outboxes.map(({ sequence }) => sequence), unfinished: ranges }
+  const unacked = outboxes.flatMap(({ shard, unackedSequence }) => (unackedSequence === null ? [] : [[shard, unackedSequence] as const]))
+  return { publisher, sequences: outboxes.map(({ sequence }) => sequence), unfinished: ranges, ...(unacked.length > 0 && { unacked }) }
 }

@@ -14,6 +14,8 @@ export type Isolation = readonly HiddenAppends[]
 
 /** How long a sample can be hidden after it was applied. So a shard that hangs delays the samples of the others only briefly. */
 export const hiddenMsMax = 5_000
+/** In a hive, an append may wait five seconds for an ack, and a query as long again for a replica, before either takes another route. */
+export const hiveHiddenMsMax = 15_000
 
 /**
  * Lets a follower answer without asking NATS for the end of the log, like the read index of Raft. By shard, `offsets` has the newest record

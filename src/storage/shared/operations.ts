@@ -9,7 +9,7 @@ import type { SeriesLimits } from '../../model/series-limits.ts'
 import type { PackedLabels } from '../../model/packed-labels.ts'
 import type { CopiedFile, MapsIn } from '../../../protocols/bus/peer-message.ts'
 import type { ReplicaSize } from '../../../protocols/bus/heartbeat.ts'
-import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
+import type { HiddenAppends, ShardProgress } from '../../../protocols/bus/append-report.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
 import type { LastSamples } from '../../rules/querying.ts'
 import type { WholeBlockPlan } from '../../tsdb/compact/whole-blocks.ts'
@@ -107,6 +107,8 @@ export interface SeriesHolders {
   requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps, index?: ReadIndex): Promise<A[]>
   /** In a hive: this node's part of a read index; null while something is wrong. */
   progress?(): ShardProgress | null
+  /** In a hive: requests another node's unfinished appends without NATS. Throws UNAVAILABLE. */
+  appendsOf?(node: number, timeoutMs: number): Promise<HiddenAppends>
 }
 
 /** Does not compile if the request or the response has a Map, because both may travel to other nodes. */

@@ -4,6 +4,7 @@
 import { ByteWriter } from '../../base/bytes.ts'
 import { growTo } from '../../base/grow-column.ts'
 import { silentLogger } from '../../base/logger.ts'
+import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { ChunkStore } from '../../tsdb/head/chunk-store.ts'
 import { nextCapacity } from '../../tsdb/head/columns.ts'
@@ -15,6 +16,8 @@ import { BatchColumns, decodeWriteBatch } from '../../../protocols/bus/write-bat
 import type { HintedRecord, RecordId } from '../shared/operations.ts'
 import { countsLength } from '../shared/counts.ts'
 import { setReplica } from '../../pairs/record-verdicts.ts'
+import type { Isolation } from '../shared/isolation.ts'
+import { RecentSamples } from './recent-samples.ts'
 import { narrowShard } from './shard-split.ts'
 import { Shard } from './shard.ts'
 
@@ -24,10 +27,12 @@ const columns = new BatchColumns()
 export class HintedRecords {
   readonly #disk: Disk
   readonly #options: HeadOptions
+  readonly #clock: Pick<Clock, 'monotonicMs'>
   /** By shard: its temporary head, which is dropped as a whole. */
   readonly #shards = new Map<number, Shard>()
 
-  constructor(disk: Disk, options: HeadOptions) {
+  constructor(disk: Disk, options: HeadOptions, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock
     this.#disk = disk
     this.#options = options
   }
@@ -47,11 +52,13 @@ export class HintedRecords {
       // unknown refs are not logged: the hint that announced them may have been lost, and the log will deliver both records
       this.#shards.set(shard, (hinted = new Shard(shard, head, new ExemplarRing(0), silentLogger)))
       hinted.limiter.writesBlocks = false
+      hinted.recent = new RecentSamples(head, this.#clock, true)
     }
     hinted.modulus = main?.modulus ?? 1
     hinted.limiter.main = main?.limiter ?? null
     if (main !== undefined) this.#announce(main, hinted, publisher, bytes)
     hinted.apply(hinted.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
+    hinted.head.views.advance()
   }
 
   /** Copies into the temporary head those series of a record that were announced through the log, which only the main head knows. */
@@ -109,7 +116,23 @@ export class HintedRecords {
   }
 
   parts(shards: Uint8Array | null): SeriesPart[] {
-    const wanted = this.shards().filter(({ id }) => shards === null || shards[id] === 1)
-    return wanted.map(({ head }) => Object.assign(headPart(head), { isPending: true }))
+    return this.#among(shards).map(({ head }) => Object.assign(headPart(head), { isPending: true }))
+  }
+
+  /**
+   * Like `parts`, without unfinished appends and later hints. The parts stay readable until `close`, even if their heads are dropped: the
+   * query's view of the main head does not show the records that the log has delivered meanwhile.
+   */
+  openParts(shards: Uint8Array | null, isolation: Isolation | undefined): Readonly<{ parts: SeriesPart[]; close: () => void }> {
+    const opened = this.#among(shards).map(({ head, recent }) => ({ head, view: head.views.open(recent!.capsOf(isolation)) }))
+    for (const { view } of opened) view.freeze()
+    return {
+      parts: opened.map(({ head, view }) => Object.assign(headPart(head, { view }), { isPending: true })),
+      close: () => opened.forEach(({ view }) => view.close()),
+    }
+  }
+
+  #among(shards: Uint8Array | null): Shard[] {
+    return this.shards().filter(({ id }) => shards === null || shards[id] === 1)
   }
 }

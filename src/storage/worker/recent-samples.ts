@@ -5,7 +5,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { verdict } from '../../pairs/series-state.ts'
 import type { Head } from '../../tsdb/head/head.ts'
 import { SeriesCaps } from '../../tsdb/head/series-caps.ts'
-import { hiddenMsMax, type Isolation } from '../shared/isolation.ts'
+import { hiddenMsMax, hiveHiddenMsMax, type Isolation } from '../shared/isolation.ts'
 import type { RecordId } from '../shared/operations.ts'
 
 /** `start` is the position of its first entry, counted over all records. */
@@ -19,6 +19,7 @@ export class RecentSamples {
   readonly #head: Head
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #sequenceStep: number
+  readonly #hiddenMsMax: number
   readonly #records: RecentRecord[] = []
   /** By publisher, then by shard: the sequence of the newest record. */
   readonly #newest = new Map<number, number[]>()
@@ -32,6 +33,7 @@ export class RecentSamples {
     this.#head = head
     this.#clock = clock
     this.#sequenceStep = isInHive ? 2 : 1
+    this.#hiddenMsMax = isInHive ? hiveHiddenMsMax : hiddenMsMax
   }
 
   /** Must be called before the samples of a record are appended. @param seriesOf by ref: the series + 1, or 0. */
@@ -63,7 +65,7 @@ export class RecentSamples {
 
   #expire(nowMs: number): void {
     const records = this.#records
-    while (records.length > recordsMax || (records.length > 0 && nowMs - records[0]!.appliedMs > hiddenMsMax)) records.shift()
+    while (records.length > recordsMax || (records.length > 0 && nowMs - records[0]!.appliedMs > this.#hiddenMsMax)) records.shift()
   }
 
   /** Returns false for a record that is larger than the ring, which is empty then. */

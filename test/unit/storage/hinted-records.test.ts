@@ -34,7 +34,7 @@ it('prefers stored samples to hints, and applies deletions to hints', () => {
   const block = headPart(shardOf([10], 1).head)
   // The second sample is late
   const main = shardOf([30, 20], 1)
-  const hinted = new HintedRecords(disk, options)
+  const hinted = new HintedRecords(disk, options, { monotonicMs: () => 0 })
   hinted.apply(0, main, { publisher: 2 ** 33, sequence: 1, bytes: recordOf([10, 20, 30, 40, 50], 2) })
   const read = () => {
     const samples = new SampleColumns()

@@ -290,7 +290,7 @@ it('hinted records add only the new series for which the main head leaves room, 
     return builder.encode(1000, 0, limitsOf({ headBytesMax: 1e6 }))
   }
   const stored = 3000 - replica.apply(recordOf(0, 3000)).length
-  const hinted = new HintedRecords(replica.disk, replica.shard.head.options)
+  const hinted = new HintedRecords(replica.disk, replica.shard.head.options, { monotonicMs: () => 0 })
   hinted.apply(0, replica.shard, { publisher: 2, sequence: 1, bytes: recordOf(5000, 3000) })
   const [head] = hinted.heads()
   const added = head.live

@@ -1,0 +1,94 @@
+// Fetches another node's report of its unfinished appends: through NATS, or else by HTTP, because a node without NATS keeps scraping and
+// sends its records to the replicas as hints.
+//
+// A rule waits longer than a client, because half a scrape can fire a false alert. The wait is bounded, and is not repeated while the node
+// stays unresponsive, so that real outages still page.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { sendRequest } from '../../../cluster/messaging.ts'
+import type { Bus } from '../../../cluster/ports.ts'
+import type { AppendReport, HiddenAppends } from '../../../protocols/bus/append-report.ts'
+import { subjects } from '../../../protocols/bus/subjects.ts'
+import type { NodeId } from '../../model/ids.ts'
+import type { Clock } from '../../ports/clock.ts'
+
+export type AppendReportsDependencies = Readonly<{
+  bus: Bus
+  membership: Pick<Membership, 'isAlive' | 'isPartitioned'>
+  clock: Clock
+  requestByHttp: (node: NodeId, timeoutMs: number) => Promise<HiddenAppends>
+}>
+
+const busDeadlineMs = 500
+const httpDeadlineMs = 2_500
+const clientWaitMs = 500
+/** How long a rule waits for a node whose last request has timed out. */
+const retryWaitMs = 250
+/** For how long NATS is not used for a node after a failure, and for how long clients skip a node that has kept one waiting. */
+const skipMs = 3_000
+
+export class AppendReports {
+  readonly #node: NodeId
+  readonly #deps: AppendReportsDependencies
+  #busFromMs = -Infinity
+  #clientsFromMs = -Infinity
+  #state: 'responsive' | 'unresponsive' | 'retrying' = 'responsive'
+
+  constructor(node: NodeId, deps: AppendReportsDependencies) {
+    this.#node = node
+    this.#deps = deps
+  }
+
+  /** Returns null if the node does not respond in time. */
+  async forRule(): Promise<AppendReport | null> {
+    return (await this.#byBus()) ?? this.#byHttp(retryWaitMs)
+  }
+
+  /** Like `forRule`, with a shorter wait. */
+  async forClient(): Promise<AppendReport | null> {
+    const { clock } = this.#deps
+    if (clock.monotonicMs() < this.#clientsFromMs) return null
+    const report = await (this.#isOnBus ? this.#byBus() : this.#within(clientWaitMs, this.#byHttp(0)))
+    if (report === null) this.#clientsFromMs = clock.monotonicMs() + skipMs
+    return report
+  }
+
+  get #isOnBus(): boolean {
+    const { membership, clock } = this.#deps
+    return !membership.isPartitioned && membership.isAlive(this.#node) && clock.monotonicMs() >= this.#busFromMs
+  }
+
+  async #byBus(): Promise<AppendReport | null> {
+    if (!this.#isOnBus) return null
+    try {
+      const report = await sendRequest(this.#deps.bus, subjects.appends(this.#node), null, busDeadlineMs)
+      this.#state = 'responsive'
+      return report
+    } catch {
+      this.#busFromMs = this.#deps.clock.monotonicMs() + skipMs
+      return null
+    }
+  }
+
+  /** An unresponsive node gets one request at a time, which continues after `unresponsiveWaitMs`, so that a late response counts too. */
+  async #byHttp(unresponsiveWaitMs: number): Promise<HiddenAppends | null> {
+    if (this.#state === 'responsive') return this.#request()
+    if (this.#state === 'retrying') return null
+    this.#state = 'retrying'
+    return this.#within(unresponsiveWaitMs, this.#request())
+  }
+
+  async #request(): Promise<HiddenAppends | null> {
+    const { clock, requestByHttp } = this.#deps
+    const startMs = clock.monotonicMs()
+    const report = await requestByHttp(this.#node, httpDeadlineMs).catch(() => null)
+    // A quick failure, such as a refused connection, has delayed nobody, so the next query may try again.
+    this.#state = report === null && clock.monotonicMs() - startMs > retryWaitMs ? 'unresponsive' : 'responsive'
+    return report
+  }
+
+  #within<T>(waitMs: number, response: Promise<T>): Promise<T | null> {
+    const timeout = Promise.withResolvers<null>()
+    const timer = this.#deps.clock.after(waitMs, () => timeout.resolve(null))
+    return Promise.race([response, timeout.promise]).finally(() => timer.cancel())
+  }
+}
