@@ -24,7 +24,8 @@ export type MembershipOptions = Readonly<{
   /** Name of the hive on its NATS servers. */
   hive: string
   name: string
-  zone: string
+  /** Null if it could not be determined. The node then keeps its zone, because a change would move replicas. */
+  zone: string | null
   /** Where others reach this node's HTTP server. */
   address: string
   /** Returns the current address and the SHA-256 of the HTTP server's certificate ('' for none). Default: `address`, no certificate. */
@@ -158,7 +159,7 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
     const node: ClusterNode = {
       number,
       name: isTaken ? `${name}-${number}` : name,
-      zone,
+      zone: zone ?? before?.zone ?? '',
       address,
       certificate,
       reads: recordFormats.newest,

@@ -110,6 +110,7 @@ server:
   tolerations: []
   # Default: nodes of a hive run on different machines if possible.
   affinity: {}
+  # Default: nodes of a hive, like its NATS servers, are spread evenly over the zones if possible.
   topologySpreadConstraints: []
   # Default: 120, and an hour in a hive: a node that is removed by scaling down first transfers its samples to others.
   terminationGracePeriodSeconds: null
@@ -284,6 +285,8 @@ hive:
   name: promhive
   # Number of nodes with a copy of each sample.
   copies: 2
+  # Whether the copies go to different zones, which should then have equally many nodes. Default: true, except in upgrades of a hive without it.
+  zoneAware: null
   nats:
     # Addresses of existing servers, separated by commas. Empty: the chart starts some.
     urls: ''

@@ -4124,6 +4124,16 @@ spec:
                     app.kubernetes.io/name: promhive
                     app.kubernetes.io/instance: promhive
                     app.kubernetes.io/component: nats
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          # pods must also start in a cluster without zones, and while a zone is down
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: 
+              app.kubernetes.io/name: promhive
+              app.kubernetes.io/instance: promhive
+              app.kubernetes.io/component: nats
       containers:
         - name: nats
           image: nats:2-alpine
@@ -4227,6 +4237,16 @@ spec:
                     app.kubernetes.io/name: promhive
                     app.kubernetes.io/instance: promhive
                     app.kubernetes.io/component: server
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          # pods must also start in a cluster without zones, and while a zone is down
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: 
+              app.kubernetes.io/name: promhive
+              app.kubernetes.io/instance: promhive
+              app.kubernetes.io/component: server
       containers:
         - name: promhive
           image: promhive:0.5.0
@@ -4259,6 +4279,10 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: PROMHIVE_POD_ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            - name: PROMHIVE_KUBERNETES_NODE
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
           ports:
             - { name: http, containerPort: 9090 }
           # recovering a large head takes a while, and the server says that it lives meanwhile

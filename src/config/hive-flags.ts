@@ -8,7 +8,10 @@ export const hiveFlagTable = onlyIn('server', {
   ),
   'cluster.hive': text('promhive', 'Name of the hive. Needed only if several hives share the NATS servers.'),
   'cluster.name': text({ initial: '', placeholder: '<name>' }, 'Name of this node in the hive. Default: the host’s name and the port.'),
-  'cluster.zone': text('', 'Zone of this node. Replicas of a shard are placed in different zones.'),
+  'cluster.zone': text(
+    '',
+    'Zone of this node. Replicas of a shard are placed in different zones. Default: $PROMHIVE_POD_ZONE, or the zone of the Kubernetes node $PROMHIVE_KUBERNETES_NODE.',
+  ),
   'cluster.address': text(
     { initial: '', placeholder: '<URL>' },
     'URL under which other nodes reach this one. Default: the address that NATS sees, with the port of --web.listen-address.',

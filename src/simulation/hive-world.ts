@@ -70,7 +70,7 @@ export type HiveWorldOptions = Readonly<{
   shards: number
   chunkRangeMs: number
   /** By the name of the node. Default: no zones. */
-  zones?: Readonly<Record<string, string>>
+  zones?: Readonly<Record<string, string | null>>
   isSending?: boolean
   work?: Work
   isEmbedded?: boolean
@@ -395,7 +395,7 @@ export class HiveWorld {
         directory: '/data/promhive',
         hive: 'h',
         name,
-        zone: this.#options.zones?.[name] ?? '',
+        zone: this.#options.zones?.[name] ?? null,
         setDataAside: null,
         address: `http://${name}:80`,
         shards,

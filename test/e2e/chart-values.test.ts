@@ -162,3 +162,30 @@ describe.skipIf(helmMissing)("the user's flags", () => {
     expect(endpoints.map(({ scheme, path }) => [scheme, path])).toEqual([['https', '/c/metrics'], [undefined, '/metrics']]) // prettier-ignore
   })
 })
+
+describe.skipIf(helmMissing)('zones', { timeout: 120_000 }, () => {
+  const upgrade = { flags: ['--is-upgrade'] }
+  it.each([
+    ['a new hive', null, {}, true],
+    ['a new hive that declines', false, {}, false],
+    ['an upgrade', null, upgrade, false],
+    ['an upgrade that asks for them', true, upgrade, true],
+  ])('%s', (_, zoneAware, options, isPassed) => {
+    const objects = renderSmall(mergeValues(hive, { hive: { zoneAware } }), options)
+    const names = podOf(objects, 'promhive').containers[0].env.map(({ name }) => name)
+    expect(names).toEqual(['POD_NAME', ...(isPassed ? ['PROMHIVE_POD_ZONE', 'PROMHIVE_KUBERNETES_NODE'] : [])])
+    for (const name of ['promhive', 'promhive-nats']) {
+      const labelSelector = named(objects, 'StatefulSet', name).spec.selector
+      expect(podOf(objects, name).topologySpreadConstraints).toMatchObject([{ whenUnsatisfiable: 'ScheduleAnyway', labelSelector }])
+    }
+  })
+
+  it.each([
+    ['a single node', { args: ['serve'] }, 'true'],
+    ['a hive without zones', { args: ['--cluster.nats=n'] }, ''],
+    ['a hive with zones', { args: ['--cluster.nats=n'], env: [{ name: 'PROMHIVE_POD_ZONE' }] }, 'true'],
+  ])('an upgrade of %s', async (name, container, expected) => {
+    const installed = { template: { spec: { containers: [container] } } }
+    expect(await includeWithCluster('promhive.isZoneAware', hive, join(directory.path, name), installed)).toBe(expected)
+  })
+})

@@ -53,3 +53,15 @@ it('reads from the leaders without zones', { timeout: 120_000 }, async () => {
   expect(await readBy('a')).toEqual(names)
   world.end()
 })
+
+it('keeps the zone of a node that cannot determine it at a restart', { timeout: 120_000 }, async () => {
+  const zones = { a: 'east' }
+  const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 600_000, work: 'writes', zones })
+  for (const [given, expected] of [['east', 'east'], [null, 'east'], ['', '']]) {
+    zones.a = given
+    world.startNode('a')
+    await world.clock.advance(5_000)
+    expect(world.node('a').membership.table.nodes[0].zone).toBe(expected)
+    world.crash('a')
+  } // prettier-ignore
+})

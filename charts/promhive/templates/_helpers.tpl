@@ -145,6 +145,16 @@ affinity: {{ include "promhive.apart" . | nindent 2 }}
 {{- end }}
 {{- with .values.topologySpreadConstraints }}
 topologySpreadConstraints: {{ toYaml . | nindent 2 }}
+{{- else }}
+{{- if and .root.Values.hive.enabled (has .component (list "server" "nats")) }}
+topologySpreadConstraints:
+  - topologyKey: topology.kubernetes.io/zone
+    maxSkew: 1
+    # pods must also start in a cluster without zones, and while a zone is down
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels: {{ include "promhive.selectorLabels" . | nindent 8 }}
+{{- end }}
 {{- end }}
 {{- end -}}
 
@@ -189,6 +199,24 @@ topologySpreadConstraints: {{ toYaml . | nindent 2 }}
 - name: data
   persistentVolumeClaim: { claimName: {{ .volume.existingClaim }} }
 {{- end }}
+{{- end -}}
+
+{{/*
+Not empty if the nodes of a hive get their zones. An upgrade does not turn this on for an existing hive: volumes tie its pods to their zones,
+and a node that is alone in one of two zones would get a copy of every shard.
+*/}}
+{{- define "promhive.isZoneAware" -}}
+{{- if kindIs "bool" .Values.hive.zoneAware -}}
+{{- ternary "true" "" .Values.hive.zoneAware -}}
+{{- else if not .Release.IsUpgrade -}}
+true
+{{- else -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "promhive.fullname" .) -}}
+{{- $spec := toJson $installed.spec -}}
+{{- if and $installed (or (contains "PROMHIVE_POD_ZONE" $spec) (not (contains "--cluster.nats=" $spec))) -}}
+true
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{/* On different machines, where that can be: (dict "root" $ "component" "server") */}}

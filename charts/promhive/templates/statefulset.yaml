@@ -79,6 +79,12 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            {{- if and $.Values.hive.enabled (include "promhive.isZoneAware" $) }}
+            - name: PROMHIVE_POD_ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            - name: PROMHIVE_KUBERNETES_NODE
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+            {{- end }}
             {{- with .env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

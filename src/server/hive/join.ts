@@ -26,6 +26,8 @@ export type JoinOptions = Readonly<{
   flags: ServeFlags
   dataDirectory: string
   routePrefix: string
+  /** See MembershipOptions. */
+  zone: string | null
   /** Returns the SHA-256 of this node's current certificate; null for plain HTTP. */
   certificate: (() => string) | null
   /** The node's memory for series. */
@@ -91,7 +93,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         directory,
         hive: flags['cluster.hive'],
         name,
-        zone: flags['cluster.zone'],
+        zone: options.zone,
         address: addressOf(options, port, nats),
         reachedBy: () => ({ address: addressOf(options, port, nats), certificate: options.certificate?.() ?? '' }),
         headBytes: options.headBytes,

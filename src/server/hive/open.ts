@@ -17,6 +17,7 @@ import { shardsOf } from '../../data-directory/layout.ts'
 import type { Storage } from '../storage/storage.ts'
 import { joinHive, type Hive } from './join.ts'
 import { MemberStorage } from './member-storage.ts'
+import { podZone } from './pod-zone.ts'
 import { isScaledAway } from './scale-down.ts'
 import { sendRest } from './send-rest.ts'
 import { originOf } from '../../data-directory/origin.ts'
@@ -72,11 +73,15 @@ export async function openHiveNode(
     }
     startOver(deps.disk, dataDirectory)
   }
+  const http = nodeHttp({ environment: {}, userAgent: 'promhive' })
+  const [statefulSet, kubeconfig] = [flags['cluster.stateful-set'], flags['kubernetes.monitors.kubeconfig-file']]
+  const ports = { disk: deps.disk, http, environment: process.env, logger }
   const hive = await joinHive(
     {
       flags,
       dataDirectory,
       routePrefix,
+      zone: flags['cluster.zone'] || (await podZone(kubeconfig, ports)),
       certificate: web?.current().tls ? () => web.fingerprint() : null,
       headBytes: settings.memory.headBytes,
       shards,
@@ -84,12 +89,9 @@ export async function openHiveNode(
     },
     deps,
   )
-  const http = nodeHttp({ environment: {}, userAgent: 'promhive' })
   const storage = new MemberStorage({ ...deps, ...hive, http, dataDirectory, autoSplit: flags['cluster.auto-split'] })
   hive.membership.isLogUnresponsive = () => storage.isLogUnresponsive
   const leave = async (): Promise<void> => {
-    const [statefulSet, kubeconfig] = [flags['cluster.stateful-set'], flags['kubernetes.monitors.kubeconfig-file']]
-    const ports = { disk: deps.disk, http, environment: process.env, logger }
     if (statefulSet === '' || !(await isScaledAway(statefulSet, flags['cluster.name'], kubeconfig, ports))) return
     logger.info({ statefulSet }, 'The StatefulSet was scaled down: this node gives its samples to others, and ends then')
     await hive.membership.leave()

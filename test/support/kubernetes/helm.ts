@@ -21,8 +21,12 @@ export function render(values, { chart = chartDirectory, flags = [] } = {}) {
   return parseAllDocuments(text).flatMap((one) => one.toJS() ?? [])
 }
 
-/** The result of a named template if `lookup` reaches an API server without ConfigMaps. @param chart a new temporary directory. */
-export async function includeWithCluster(template, values, chart) {
+/**
+ * The result of a named template if `lookup` reaches an API server without ConfigMaps.
+ * @param chart a new temporary directory.
+ * @param installed for an upgrade, the spec of the server's StatefulSet.
+ */
+export async function includeWithCluster(template, values, chart, installed?) {
   // Helm would look up the kind of each object, so this copy of the chart has only one
   cpSync(chartDirectory, chart, { recursive: true, filter: (path) => !/(templates\/.*\.(yaml|txt)|\.json|\/crds)$/.test(path) })
   const object = `{ apiVersion: v1, kind: ConfigMap, metadata: { name: a }, data: { result: '{{ include "${template}" . }}' } }`
@@ -31,7 +35,17 @@ export async function includeWithCluster(template, values, chart) {
   const bodies = {
     '/version': { major: '1', minor: '33', gitVersion: 'v1.33.0' },
     '/api': { kind: 'APIVersions', versions: ['v1'] },
-    '/apis': { kind: 'APIGroupList', groups: [] },
+    '/apis': { kind: 'APIGroupList', groups: [{ name: 'apps', versions: [{ groupVersion: 'apps/v1', version: 'v1' }] }] },
+    '/apis/apps/v1': {
+      kind: 'APIResourceList',
+      groupVersion: 'apps/v1',
+      resources: [{ kind: 'StatefulSet', name: 'statefulsets', namespaced: true }],
+    },
+    '/apis/apps/v1/namespaces/monitoring/statefulsets/promhive': installed && {
+      kind: 'StatefulSet',
+      apiVersion: 'apps/v1',
+      spec: installed,
+    },
     '/api/v1': { kind: 'APIResourceList', groupVersion: 'v1', resources },
     '/api/v1/namespaces/monitoring/configmaps': { kind: 'ConfigMapList', apiVersion: 'v1', items: [] },
   }
@@ -54,6 +68,7 @@ export async function includeWithCluster(template, values, chart) {
     valuesFile,
     '--disable-openapi-validation',
     ...cluster,
+    ...(installed ? ['--is-upgrade'] : []),
   ]
   const env = { ...process.env, KUBECACHEDIR: join(chart, 'cache') }
   const { stdout } = await promisify(execFile)(helm, args, { env }).finally(() => server.close())

@@ -1,0 +1,42 @@
+// Reads one object from the API server of Kubernetes, for a node that runs in a pod.
+import { utf8Text } from '../../base/bytes.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { kubernetesAccess } from '../../discovery/kubernetes/access.ts'
+import { defaultHttpClientOptions } from '../../model/http-options.ts'
+import type { Disk } from '../../ports/disk.ts'
+import type { Http } from '../../ports/http.ts'
+
+export type PodDependencies = Readonly<{
+  disk: Disk
+  http: Http
+  environment: Readonly<Record<string, string | undefined>>
+  logger: Logger
+}>
+
+type KubernetesObject = Readonly<{
+  metadata?: Readonly<{ deletionTimestamp?: string; labels?: Readonly<Record<string, string>> }>
+  spec?: Readonly<{ replicas?: number }>
+}>
+
+const timeoutMs = 10_000
+
+/** Throws if the object cannot be read. @param path a function if it depends on the pod's namespace. */
+export async function readObject(
+  path: string | ((ownNamespace: string) => string),
+  kubeconfigFile: string,
+  { disk, http, environment }: PodDependencies,
+): Promise<KubernetesObject> {
+  const namespaces = { ownNamespace: typeof path !== 'string', names: [] }
+  const access = kubernetesAccess({ apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces }, { disk, environment })
+  const client = http.client(access.http)
+  try {
+    const url = access.server + (typeof path === 'string' ? path : path(access.ownNamespace))
+    const headers = { accept: 'application/json' }
+    const { status, body } = await client.request({ method: 'GET', url, headers, timeoutMs, bodyBytesMax: 1 << 20 })
+    if (status !== 200) throw new PromhiveError('UNAVAILABLE', `GET ${url}: status ${status}`)
+    return JSON.parse(utf8Text(body)) as KubernetesObject
+  } finally {
+    await client.close()
+  }
+}

@@ -1,0 +1,20 @@
+// Finds the zone of a node that runs in a pod. Recent versions of Kubernetes copy the zone's label to the pod; otherwise it is read from
+// the pod's machine. The chart passes both in environment variables, because an older image would refuse an unknown flag.
+import { messageOf } from '../../base/errors.ts'
+import { readObject, type PodDependencies } from './kubernetes-object.ts'
+
+/** Returns '' if there is no zone, and null if Kubernetes does not tell. */
+export async function podZone(kubeconfigFile: string, deps: PodDependencies): Promise<string | null> {
+  const { PROMHIVE_POD_ZONE: zone = '', PROMHIVE_KUBERNETES_NODE: machine = '' } = deps.environment
+  if (zone !== '' || machine === '') return zone
+  try {
+    const { metadata } = await readObject(`/api/v1/nodes/${encodeURIComponent(machine)}`, kubeconfigFile, deps)
+    return metadata?.labels?.['topology.kubernetes.io/zone'] ?? ''
+  } catch (thrown) {
+    deps.logger.warn(
+      { err: messageOf(thrown) },
+      'Cannot read the zone of this pod, which needs the permission to get nodes: this node keeps its previous zone, if it had one',
+    )
+    return null
+  }
+}
