@@ -37,6 +37,7 @@ export class LocalTable {
   #unwatch: (() => void) | null = null
   /** Whether the table is saved to disk. Only members save it, so that a data directory refused by one hive can still join another. */
   #isKept: boolean
+  isDiskSlow: () => boolean = () => false
   /** When NATS last responded to a read, and when NATS first responded after its last outage. */
   #answeredMs: number
   #backMs = -Infinity
@@ -206,8 +207,11 @@ export class LocalTable {
     const isStale = table.hive === this.#table?.hive ? table.revision <= this.#table.revision : this.#table !== null && this.#isKept
     if (isStale) return
     assertTable(table)
+    // Saving blocks the main thread, so on a slow disk this node would look dead just while it hands over its leadership. A restart can do
+    // without such a change, like a node that was down during it.
+    const maySkip = this.#table !== null && this.isDiskSlow() && withoutRoles(table) === withoutRoles(this.#table)
     this.#table = table
-    if (this.#isKept) this.#save()
+    if (this.#isKept && !maySkip) this.#save()
     for (const handler of this.#handlers) handler(table)
   }
 
@@ -221,6 +225,12 @@ export class LocalTable {
       )
     }
   }
+}
+
+/** Describes a table, except for who leads the shards and who has the work. */
+function withoutRoles(table: ClusterTable): string {
+  const rows = table.rows.map((row) => ({ ...row, ready: row.ready.toSorted((a, b) => a - b) }))
+  return JSON.stringify({ ...table, revision: 0, work: [], rows })
 }
 
 function readFile({ disk, path, logger }: LocalTableDependencies): ClusterTable | null {

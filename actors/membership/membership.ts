@@ -1,12 +1,14 @@
 // The interface through which the rest of a node sees the hive: the table, which nodes are alive, who leads each shard, and which work is
 // this node's. node-membership.ts implements it.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { DiskReport, WorkCosts } from '../../protocols/bus/heartbeat.ts'
+import type { DiskReport, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
 import { DiskSpace } from '../../cluster/placement/disk-space.ts'
+import { planShards } from '../../cluster/placement/plan-shards.ts'
 import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { ClockCheck } from './clock-check.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
+import { lostMs } from './timers.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 
 /** Says which targets and rule groups this node is responsible for. */
@@ -59,6 +61,17 @@ export function isPlanner(membership: Pick<Membership, 'number' | 'table' | 'isA
   return membership.table.nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number === membership.number
 }
 
+/** Whether the planner may give a node work. */
+export function isFitForWork(membership: Pick<Membership, 'isAlive' | 'slowPartOf'>, node: NodeId): boolean {
+  return membership.isAlive(node) && membership.slowPartOf(node) === undefined
+}
+
+/** The next step of `planShards`, by what this node knows about the others. */
+export function plannedRows(membership: Membership, table = membership.table): readonly TableRow[] {
+  const isThere = (node: NodeId): boolean => membership.sinceHeartbeatMs(node) <= lostMs
+  return planShards(table, isThere, diskSpaceOf(membership, table), (node) => membership.slowPartOf(node) !== undefined)
+}
+
 export function diskSpaceOf(membership: Pick<Membership, 'table' | 'diskOf'>, table = membership.table): DiskSpace {
   return new DiskSpace(table, (node) => membership.diskOf(node))
 }
@@ -107,6 +120,10 @@ export interface Membership {
   endWork?(): void
   /** False once a node has been unresponsive for some seconds. The result is frozen while this node receives no heartbeats at all. */
   isAlive(node: NodeId): boolean
+  /** What is slow about a live node that gives its work and its leadership to others; undefined for all other nodes. */
+  slowPartOf(node: NodeId): SlowPart | undefined
+  /** Sets the source of the duration of this node's recent syncs. */
+  reportSyncsBy(syncMs: () => number): void
   /** The time since a node's last heartbeat; 0 for this node. */
   sinceHeartbeatMs(node: NodeId): number
   /** Whether another process may still believe that it leads a shard, and so answer queries without checking the end of the log. */

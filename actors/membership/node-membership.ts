@@ -18,7 +18,7 @@ import {
   type TableRow,
 } from '../../protocols/bus/cluster-table.ts'
 import { recordFormats } from '../../protocols/bus/older-members.ts'
-import type { DiskReport, Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
+import type { DiskReport, Heartbeat, SentHeartbeat, SlowPart } from '../../protocols/bus/heartbeat.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
@@ -38,9 +38,10 @@ import {
 } from './joining.ts'
 import { LostTable, type FindOthers } from './lost-table.ts'
 import { Liveness } from './liveness.ts'
-import { leaderOf, type KnownWork, type Membership } from './membership.ts'
+import { isFitForWork, leaderOf, type KnownWork, type Membership } from './membership.ts'
 import type { LocalTable } from './local-table.ts'
 import { Planner } from './planner.ts'
+import { SlowNodes } from './slow-nodes.ts'
 import { UnreachedNodes } from './unreached-nodes.ts'
 import { WorkAssigner } from './work-assigner.ts'
 import type { OwnWork } from './work-share.ts'
@@ -96,6 +97,7 @@ export class NodeMembership implements Membership {
   readonly #planner: Planner
   readonly #lost: LostTable
   readonly #unreached: UnreachedNodes
+  readonly #slow: SlowNodes
   #stopped = false
 
   private constructor({ number, localTable, wasDrained }: Joined, options: MembershipOptions, deps: MembershipDependencies) {
@@ -111,6 +113,8 @@ export class NodeMembership implements Membership {
     this.#joinedRevision = this.table.revision
     this.bus = scopedBus(deps.bus, scopeOf(this.table))
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
+    this.#slow = new SlowNodes(this, deps.clock, deps.logger)
+    localTable.isDiskSlow = () => this.#slow.report().slow === 'disk'
     this.#assigner = new WorkAssigner(this, {
       bus: this.bus,
       clock: deps.clock,
@@ -255,6 +259,14 @@ export class NodeMembership implements Membership {
     return this.sinceHeartbeatMs(node) <= unresponsiveMs
   }
 
+  slowPartOf(node: NodeId): SlowPart | undefined {
+    return this.#slow.partOf(node)
+  }
+
+  reportSyncsBy(syncMs: () => number): void {
+    this.#slow.syncMs = syncMs
+  }
+
   sinceHeartbeatMs(node: NodeId): number {
     return this.#liveness.sinceHeartbeatMs(node)
   }
@@ -376,7 +388,7 @@ export class NodeMembership implements Membership {
   /** Distributes targets and rule groups evenly now, even if the nodes differ only slightly. */
   async rebalance(): Promise<void> {
     await this.#localTable.change((table) => {
-      const work = planWork(table, (node) => this.isAlive(node), this.#assigner.weights, { uneven: 0 })
+      const work = planWork(table, (node) => isFitForWork(this, node), this.#assigner.weights, { uneven: 0 })
       return work === table.work ? null : { work }
     }, changeDeadlineMs)
   }
@@ -409,6 +421,7 @@ export class NodeMembership implements Membership {
 
   #heartbeat(): void {
     if (this.#stopped) return
+    this.#slow.poll()
     this.#sendHeartbeat()
     this.#checkForChanges()
     this.#logUnresponsive()
@@ -431,6 +444,7 @@ export class NodeMembership implements Membership {
       ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
       ...(this.#incarnation !== null && { epoch: this.#incarnation.epoch }),
       ...(disk !== undefined && { disk }),
+      latency: this.#slow.report(),
       firsts: this.#ledShards,
       revision: this.table.revision,
     }
@@ -445,6 +459,7 @@ export class NodeMembership implements Membership {
     // Ignore heartbeats of a superseded process: they do not show that the node's current process is alive.
     if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
     this.#assigner.hear(heartbeat)
+    this.#slow.hear(heartbeat)
     if (this.#life.state === 'joining' && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))
       this.#life.send({ type: 'admitted' })
     this.#unreached.hear(heartbeat.number)

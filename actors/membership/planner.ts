@@ -2,14 +2,13 @@
 // cluster/placement/. Two planners at once are harmless, because the table changes by compare-and-set.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
-import { planShards } from '../../cluster/placement/plan-shards.ts'
 import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
 import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import type { MembershipDependencies } from './joining.ts'
 import type { LocalTable } from './local-table.ts'
 import { isEstablished } from './member-machine.ts'
-import { diskSpaceOf, isPlanner, type Membership } from './membership.ts'
+import { diskSpaceOf, isFitForWork, isPlanner, plannedRows, type Membership } from './membership.ts'
 import { heartbeatEveryMs, lostMs } from './timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
@@ -49,8 +48,9 @@ export class Planner {
     const { table } = membership
     const space = diskSpaceOf(membership)
     const liveness = table.nodes.map(({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)} ${space.isFull(number)}`)
+    const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
     const held = table.nodes.filter(({ number, state }) => state === 'draining' && isNeeded(number))
-    const inputs = [table.revision, pinned().size, held.length, ...liveness].join()
+    const inputs = [table.revision, pinned().size, held.length, ...liveness, ...slow].join()
     if (this.#settled?.inputs === inputs && clock.monotonicMs() < this.#settled.untilMs) return
     if (this.#next(table) === null) return void (this.#settled = { inputs, untilMs: clock.monotonicMs() + levelEveryMs })
     this.#isPlanning = true
@@ -75,9 +75,9 @@ export class Planner {
   #next(table: ClusterTable): Partial<ClusterTable> | null {
     const { membership, weights, pinned, isNeeded } = this.#deps
     const isAlive = (node: NodeId): boolean => membership.isAlive(node)
-    const rows = planPartial(table, planShards(table, this.#isThere, diskSpaceOf(membership, table)), isAlive, this.#isThere)
+    const rows = planPartial(table, plannedRows(membership, table), isAlive, this.#isThere)
     assertPlan(table, rows)
-    const work = planWork(table, isAlive, weights(), { pinned: pinned() })
+    const work = planWork(table, (node) => isFitForWork(membership, node), weights(), { pinned: pinned() })
     const isEmpty = ({ number, state }: ClusterNode): boolean =>
       state === 'draining' && !isEstablished({ ...table, rows, work }, number) && !isNeeded(number)
     if (rows === table.rows && work === table.work && !table.nodes.some(isEmpty)) return null

@@ -10,13 +10,20 @@ import { repairingNodes } from '../../protocols/bus/older-members.ts'
 
 /**
  * @param isThere false for nodes that have been unresponsive for so long that their replicas are replaced by new ones on other nodes.
+ * @param isSlow true for nodes that keep their replicas, but lead only the shards that no other node can lead.
  * @returns the rows; the same array if there is nothing to do.
  */
-export function planShards(table: ClusterTable, isThere: (node: NodeId) => boolean, space = new DiskSpace(table)): readonly TableRow[] {
+export function planShards(
+  table: ClusterTable,
+  isThere: (node: NodeId) => boolean,
+  space = new DiskSpace(table),
+  isSlow: (node: NodeId) => boolean = () => false,
+): readonly TableRow[] {
   const hosts = new Hosts(table, isThere, space)
   if (hosts.all.length === 0) return table.rows
   const replicas = Math.min(table.copies, hosts.all.length)
   const isHost = hosts.has
+  const mayLead = (node: NodeId): boolean => isHost(node) && !isSlow(node)
   let changed = false
   let settled = true
   const rows = table.rows.map((before, shard) => {
@@ -35,6 +42,8 @@ export function planShards(table: ClusterTable, isThere: (node: NodeId) => boole
       for (const node of spare) hosts.remove(shard, node)
     }
     row = withoutSpare(table, row, spare)
+    const successor = isSlow(row.ready[0]!) ? row.ready.find(mayLead) : undefined
+    if (successor !== undefined) row = ledBy(row, successor)
     if (row !== before) changed = true
     if (row.learning.length > 0 || row.ready.length !== replicas) settled = false
     return row
@@ -45,7 +54,7 @@ export function planShards(table: ClusterTable, isThere: (node: NodeId) => boole
     const planned = step(table.rows, hosts)
     if (planned !== table.rows) return planned
   }
-  return balanceLeaders(table.rows, hosts.all)
+  return balanceLeaders(table.rows, hosts.all, isSlow)
 }
 
 /** The shards that lack a replica because no node has the disk space for it. */
@@ -90,8 +99,12 @@ function relieve(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
   return rows
 }
 
+function ledBy(row: TableRow, leader: NodeId): TableRow {
+  return { ...row, ready: [leader, ...row.ready.filter((node) => node !== leader)] }
+}
+
 /** Makes each node the leader of about equally many shards, because the leader of a shard answers its queries. */
-function balanceLeaders(rows: readonly TableRow[], hosts: readonly NodeId[]): readonly TableRow[] {
+function balanceLeaders(rows: readonly TableRow[], hosts: readonly NodeId[], isSlow: (node: NodeId) => boolean): readonly TableRow[] {
   const ledShards = new Map(hosts.map((node) => [node, 0]))
   const count = (node: NodeId): number => ledShards.get(node) ?? 0
   for (const { ready } of rows) ledShards.set(ready[0]!, count(ready[0]!) + 1)
@@ -102,9 +115,9 @@ function balanceLeaders(rows: readonly TableRow[], hosts: readonly NodeId[]): re
     for (const [shard, row] of shared.entries()) {
       const { ready } = row
       const leader = ready[0]!
-      const next = ready.reduce((least, node) => (count(node) < count(least) ? node : least))
+      const next = ready.reduce((least, node) => (!isSlow(node) && count(node) < count(least) ? node : least))
       if (count(leader) - count(next) < 2) continue
-      shared[shard] = { ...row, ready: [next, ...ready.filter((node) => node !== next)] }
+      shared[shard] = ledBy(row, next)
       ledShards.set(leader, count(leader) - 1)
       ledShards.set(next, count(next) + 1)
       turned = true

@@ -51,7 +51,7 @@ export function workShares({ work }: ClusterTable, weights: readonly number[]): 
 /**
  * Reassigns the slots of nodes that are down or draining. Then balances the rule groups, the targets, and the number of slots, which
  * decides where new work lands. Each step leaves the slots of the earlier ones alone, so targets that come and go never move a rule group.
- * @param isAlive false for nodes that have been unresponsive for some seconds.
+ * @param isAlive false for nodes that have been unresponsive or slow for some seconds.
  * @param pinned slots that do not move for the sake of balance.
  * @returns the owner of each slot; the same array if there is nothing to do.
  */

@@ -3364,6 +3364,23 @@ data:
         for: 5m
         labels:
           severity: critical
+      - alert: PromhiveNodeSlow
+        annotations:
+          description: Check the {{ $labels.part }} and the CPU of {{ $labels.member }}.
+          summary: A node is much slower than the others, which do its work.
+        expr: max by (member, part) (promhive_cluster_slow_node{job="promhive"}) == 1
+        for: 5m
+        labels:
+          severity: warning
+      - alert: PromhiveRecordsSpooled
+        annotations:
+          description: '{{ $labels.namespace }}/{{ $labels.pod }} has spooled {{ $value
+            }} records. Its log says why.'
+          summary: NATS is down, full or too slow, so samples wait on the disk of a node.
+        expr: promhive_cluster_records_kept{job="promhive"} > 0
+        for: 10m
+        labels:
+          severity: warning
       - alert: PromhiveCutOff
         annotations:
           description: '{{ $labels.namespace }}/{{ $labels.pod }} keeps its samples until

@@ -29,6 +29,20 @@ export type DiskReport = Readonly<{
 export type ItemCost = readonly [keyHash: number, cost: number]
 export type WorkCosts = Readonly<Record<'groups' | 'targets', readonly ItemCost[]>>
 
+/** `network` also stands for an overloaded main thread, which looks the same to other nodes. */
+export type SlowPart = 'network' | 'disk'
+
+/** See actors/membership/slow-nodes.ts. */
+export type LatencyReport = Readonly<{
+  /** By the sender's monotonic clock. */
+  sentMs: number
+  /** The `sentMs` of that node's last heartbeat, plus the time since it arrived here. */
+  echo?: Readonly<{ node: NodeId; sentMs: number }>
+  roundTripMs?: number | undefined
+  syncMs?: number | undefined
+  slow?: SlowPart | undefined
+}>
+
 /** A heartbeat as this release uses it. */
 export type Heartbeat = ClockReading &
   Readonly<{
@@ -50,6 +64,8 @@ export type Heartbeat = ClockReading &
     idleMs?: number
     /** Missing while the process is starting. */
     disk?: DiskReport
+    /** Releases up to 0.5 omit it. */
+    latency?: LatencyReport
   }>
 
 /** Builds of release 0.1 omit these fields. actors/membership/older-nodes.ts fills them in. */

@@ -10,6 +10,8 @@ export type ClusterNodeStatus = Readonly<{
   /** Whether the node was heard from within the last seconds. */
   alive: boolean
   silentSeconds: number
+  /** Set while others do the node's work, because this part of it is slow. */
+  slow?: 'network' | 'disk' | undefined
   /** The number of shards whose queries the node answers, and of shards that it is copying. */
   shards: number
   copying: number
@@ -60,7 +62,7 @@ export type ClusterStatus = Readonly<{
   settled: boolean
   /** Descriptions of what remains to be done until `settled`. */
   underWay: readonly string[]
-  /** What the operator must change so that results do not depend on the node. Missing before release 0.4. */
+  /** Slow parts, and what the operator must change so that results do not depend on the node. Missing before release 0.4. */
   warnings?: readonly string[]
 }>
 

@@ -50,6 +50,17 @@ async function moveNodes(world: HiveWorld, pauseMs: number): Promise<void> {
   }
 }
 
+const slowDown =
+  (delay: 'syncMs' | 'distanceMs', msOf: (degree: number) => number): Begin =>
+  (world, { who, degree }) => {
+    const apply = (ms: number): void => {
+      const machine = world.machine(who)
+      if (machine !== null) machine[delay] = ms
+    }
+    apply(msOf(degree))
+    return () => apply(0)
+  }
+
 const kinds = {
   'node crashes': restart,
   'node stands still': (world, { who }) => {
@@ -139,14 +150,9 @@ const kinds = {
     world.disk(who)?.setFree(0)
     return () => world.disk(who)?.setFree(2 ** 40)
   },
-  'disk is slow': (world, { who, degree }) => {
-    const apply = (syncMs: number): void => {
-      const machine = world.machine(who)
-      if (machine !== null) machine.syncMs = syncMs
-    }
-    apply(20 + degree * 1_000)
-    return () => apply(0)
-  },
+  'disk is slow': slowDown('syncMs', (degree) => 20 + degree * 1_000),
+  'syncs of a node take seconds': slowDown('syncMs', (degree) => 3_000 + degree * 2_000),
+  'node is far away': slowDown('distanceMs', (degree) => 300 + degree * 200),
   'service discovery does not answer a node': (world, { who }) => {
     world.unregistered.add(who)
     return () => void world.unregistered.delete(who)
@@ -256,8 +262,10 @@ export const absenceKinds: readonly FaultKind[] = [
 ]
 /** Kinds that make a process exit because it is fenced. They are drawn separately, too. */
 export const fencingKinds: readonly FaultKind[] = ['a node is cloned', 'a second hive is founded']
+/** Kinds in which a part is alive, but so slow that the hive should stop relying on it. They are drawn separately, too. */
+export const slowKinds: readonly FaultKind[] = ['node is far away', 'syncs of a node take seconds']
 const kindNames = (Object.keys(kinds) as FaultKind[]).filter(
-  (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds].includes(kind),
+  (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds, ...slowKinds].includes(kind),
 )
 export const aboutAlertmanagers: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other']
 

@@ -3,7 +3,7 @@ import { seededRng } from '../base/rng.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
 import type { Expectation } from './expectations.ts'
-import { aboutAlertmanagers, absenceKinds, drawFaults, fencingKinds, laterKinds, type Fault } from './faults.ts'
+import { aboutAlertmanagers, absenceKinds, drawFaults, fencingKinds, laterKinds, slowKinds, type Fault } from './faults.ts'
 import { countersOf } from './old-counters.ts'
 import type { Outage } from './workload.ts'
 
@@ -54,12 +54,15 @@ const replacementsShare = 0.01
 const replacementsForMs = 600_000
 const splitSeed = 0x5b17 * 2 ** 32
 const splitShare = 0.3
+const slowSeed = 0x5107 * 2 ** 32
+const slowShare = 0.1
 const embeddedEvery = 5
 
 /** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
-  const base = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
+  const usual = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
+  const base = seededRng(seed + slowSeed).chance(slowShare) ? withSlowPart(usual) : usual
   const plan = { ...withMaintenance(seededRng(seed + splitSeed).chance(splitShare) ? withSplit(base) : base), ...countersOf(seed) }
   const sized = seededRng(seed + sizesSeed).chance(sizesShare) ? { ...plan, sizes: sizesOf(seed) } : plan
   return seed % embeddedEvery === 0 ? withEmbeddedAlertmanagers(sized) : sized
@@ -69,6 +72,13 @@ export function planOf(seed: number, hours = 0): HivePlan {
 export function withEmbeddedAlertmanagers(plan: HivePlan): HivePlan {
   const faults = plan.faults.filter(({ kind }) => !aboutAlertmanagers.includes(kind))
   return { ...plan, faults, isEmbedded: true, endMs: Math.max(plan.endMs, plan.healedMs + longQuietMs) }
+}
+
+/** Adds a part that is slow while the other faults happen. */
+export function withSlowPart(plan: HivePlan): HivePlan {
+  const { seed, shards, faults, healedMs } = plan
+  const drawn = drawFaults(seededRng(seed + slowSeed).fork(), 1, firstFaultMs, 2 * firstFaultMs, shards, slowKinds)[0]!
+  return { ...plan, faults: [...faults, { ...drawn, forMs: healedMs - drawn.atMs }].sort((a, b) => a.atMs - b.atMs) }
 }
 
 /** Adds a split. It usually begins just before another fault, because it takes only seconds and waits while a node is down. */

@@ -28,6 +28,8 @@ const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]
   'clock of a node is set': ['skew the clock of WHO', 'correct the clock of WHO'],
   'disk is full': ['fill the disk of WHO', 'free the disk of WHO'],
   'disk is slow': ['slow the disk of WHO', 'repair the disk of WHO'],
+  'syncs of a node take seconds': ['delay the syncs of WHO', 'stop delaying the syncs of WHO'],
+  'node is far away': ['delay the messages of WHO', 'stop delaying the messages of WHO'],
   'service discovery does not answer a node': ['break discovery on WHO', 'repair discovery on WHO'],
   'node is cut off from NATS': ['cut WHO from NATS', 'reconnect WHO to NATS'],
   'node does not reach another': ['cut WHO from OTHER', 'reconnect WHO to OTHER'],

@@ -132,6 +132,20 @@ groups:
         annotations:
           summary: Some samples of the hive cannot be read.
           description: 'No living node has a whole copy of {{ $value }} shards, so that answers are incomplete.'
+      - alert: PromhiveNodeSlow
+        expr: max by (member, part) (promhive_cluster_slow_node{job="promhive"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A node is much slower than the others, which do its work.
+          description: 'Check the {{ $labels.part }} and the CPU of {{ $labels.member }}.'
+      - alert: PromhiveRecordsSpooled
+        expr: promhive_cluster_records_kept{job="promhive"} > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: NATS is down, full or too slow, so samples wait on the disk of a node.
+          description: '{{ $labels.namespace }}/{{ $labels.pod }} has spooled {{ $value }} records. Its log says why.'
       - alert: PromhiveCutOff
         expr: promhive_cluster_cut_off{job="promhive"} == 1
         for: 5m

@@ -5,6 +5,7 @@ import { movedNatsScenarios } from './moved-nats-scenarios.ts'
 import { natsScenarios } from './nats-scenarios.ts'
 import { nodeScenarios } from './node-scenarios.ts'
 import type { Scenario } from './scenario.ts'
+import { slowScenarios } from './slow-scenarios.ts'
 
 export const scenarios: readonly Scenario[] = [
   {
@@ -20,6 +21,7 @@ export const scenarios: readonly Scenario[] = [
   },
   ...nodeScenarios,
   ...natsScenarios,
+  ...slowScenarios,
   ...movedNatsScenarios,
   ...alertScenarios,
   ...embeddedScenarios,

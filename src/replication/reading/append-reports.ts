@@ -13,7 +13,7 @@ import type { Clock } from '../../ports/clock.ts'
 
 export type AppendReportsDependencies = Readonly<{
   bus: Bus
-  membership: Pick<Membership, 'isAlive' | 'isPartitioned'>
+  membership: Pick<Membership, 'isAlive' | 'isPartitioned' | 'slowPartOf'>
   clock: Clock
   requestByHttp: (node: NodeId, timeoutMs: number) => Promise<HiddenAppends>
 }>
@@ -43,10 +43,10 @@ export class AppendReports {
     return (await this.#byBus()) ?? this.#byHttp(retryWaitMs)
   }
 
-  /** Like `forRule`, with a shorter wait. */
+  /** Like `forRule`, with a shorter wait. Skips a slow node, which has handed over its scrapes and rules. */
   async forClient(): Promise<AppendReport | null> {
-    const { clock } = this.#deps
-    if (clock.monotonicMs() < this.#clientsFromMs) return null
+    const { membership, clock } = this.#deps
+    if (clock.monotonicMs() < this.#clientsFromMs || membership.slowPartOf(this.#node) !== undefined) return null
     const report = await (this.#isOnBus ? this.#byBus() : this.#within(clientWaitMs, this.#byHttp(0)))
     if (report === null) this.#clientsFromMs = clock.monotonicMs() + skipMs
     return report

@@ -13,11 +13,11 @@ const slowMs = 150
 const avoidedMs = 30_000
 
 export class ReplicaChoice {
-  readonly #membership: Pick<Membership, 'number' | 'table'>
+  readonly #membership: Pick<Membership, 'number' | 'table' | 'slowPartOf'>
   readonly #clock: Clock
   readonly #slowUntilMs = new Map<NodeId, number>()
 
-  constructor(membership: Pick<Membership, 'number' | 'table'>, clock: Clock) {
+  constructor(membership: Pick<Membership, 'number' | 'table' | 'slowPartOf'>, clock: Clock) {
     this.#membership = membership
     this.#clock = clock
   }
@@ -34,7 +34,8 @@ export class ReplicaChoice {
     const { table, number } = this.#membership
     const nowMs = this.#clock.monotonicMs()
     const zone = nodeOf(table, number)?.zone ?? ''
-    const isQuick = (node: NodeId): boolean => nowMs >= (this.#slowUntilMs.get(node) ?? -Infinity)
+    const isQuick = (node: NodeId): boolean =>
+      this.#membership.slowPartOf(node) === undefined && nowMs >= (this.#slowUntilMs.get(node) ?? -Infinity)
     const isNear = (node: NodeId): boolean => zone !== '' && nodeOf(table, node)?.zone === zone
     let open = [...candidates].flatMap(([shard, all]) => (all.length === 0 ? [] : { shard, nodes: prefer(prefer(all, isQuick), isNear) }))
     const chosen = new Map(open.map(({ shard, nodes }) => [shard, nodes[0]!]))

@@ -15,6 +15,7 @@ import { makeDurableDirectory, type Disk, type DiskFile } from '../../ports/disk
 import type { LogRecord } from '../../../cluster/ports.ts'
 import { pollEveryMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
+import { SyncTimer } from '../disk/sync-timer.ts'
 
 export type ReceivedRecordsDependencies = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
 
@@ -58,9 +59,11 @@ export class ReceivedRecords {
   #soon: Promise<void> | null = null
   /** Whether the disk had no record files at this start, so that what the replicas received before a crash cannot be restored. */
   readonly isNew: boolean
+  readonly writeTimer: SyncTimer
 
   constructor(deps: ReceivedRecordsDependencies) {
     this.#deps = deps
+    this.writeTimer = new SyncTimer(deps.clock)
     const { disk, directory } = deps
     makeDurableDirectory(disk, directory)
     for (const name of disk.list(directory).filter((name) => name.endsWith('.records'))) {
@@ -130,7 +133,7 @@ export class ReceivedRecords {
     part.view.setUint32(4, crc32(bytes.subarray(partHeadBytes)), true)
     try {
       const open = (this.#open ??= await this.#begin())
-      await open.file.writeSynced([bytes], open.size)
+      await this.writeTimer.time(() => open.file.writeSynced([bytes], open.size))
       open.size += part.length
       for (const { shard, offset } of entriesIn(bytes, partHeadBytes))
         if (offset > (this.#saved.get(shard) ?? 0)) open.written.lasts.set(shard, offset)

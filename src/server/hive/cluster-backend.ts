@@ -6,12 +6,13 @@ import { withoutCredentials } from '../../model/net/url.ts'
 import type { ClusterBackend } from '../../api/prometheus/cluster-routes.ts'
 import { goneOf } from '../../../cluster/placement/later-logs.ts'
 import { capacityBytes, usedBytes, type DiskSpace } from '../../../cluster/placement/disk-space.ts'
-import { planShards, shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
+import { shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
+import type { SlowPart } from '../../../protocols/bus/heartbeat.ts'
 import type { ClusterNodeStatus, ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import { goneStatus } from '../../replication/replicas/data-loss-logger.ts'
-import { diskSpaceOf } from '../../../actors/membership/membership.ts'
+import { diskSpaceOf, plannedRows } from '../../../actors/membership/membership.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { lostMs } from '../../../actors/membership/timers.ts'
 
@@ -44,7 +45,7 @@ export function clusterBackend(
       ...clusterStatus(hive, membership, unsettled()),
       recordsKept: recordsSpooled(),
       natsFull: natsFull(),
-      warnings: warnings(),
+      warnings: [...slowNodes(membership).map(slowNodeText), ...warnings()],
     }),
     whyNotReady: () => membership.clocks.problem,
     copies: replicas,
@@ -78,6 +79,7 @@ function clusterStatus(
       address: withoutCredentials(node.address),
       number,
       alive: membership.isAlive(number),
+      slow: membership.slowPartOf(number),
       silentSeconds: Math.round(membership.sinceHeartbeatMs(number) / 1000),
       shards: table.rows.filter(({ ready }) => ready.includes(number)).length,
       copying: table.rows.filter(({ learning }) => learning.includes(number)).length,
@@ -90,6 +92,19 @@ function clusterStatus(
     settled: underWay.length === 0,
     underWay,
   }
+}
+
+type SlowNode = Readonly<{ name: string; part: SlowPart }>
+
+function slowNodes(membership: NodeMembership): SlowNode[] {
+  return membership.table.nodes.flatMap(({ number, name }) => {
+    const part = membership.slowPartOf(number)
+    return part === undefined ? [] : { name, part }
+  })
+}
+
+function slowNodeText({ name, part }: SlowNode): string {
+  return `The ${part === 'disk' ? part : 'network or CPU'} of ${name} is slow: other nodes do its work until it has been quick for some minutes`
 }
 
 function diskStatus(membership: NodeMembership, node: number, space: DiskSpace): Pick<ClusterNodeStatus, 'disk'> {
@@ -127,7 +142,7 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
     ...many(shardsWithoutRoom(table, isThere, space).length, 'copy waits for disk space', 'copies wait for disk space'),
     ...leaving.map(({ name, number }) => `${name} still has ${table.rows.filter(({ ready }) => ready.includes(number)).length}`),
   ]
-  const isPlanned = planShards(table, isThere, space) === table.rows
+  const isPlanned = plannedRows(membership) === table.rows
   return steps.length > 0 || isPlanned ? steps : ['shards are about to move']
 }
 
@@ -186,5 +201,10 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
     gauge('shards_with_gone_records', 'Shards that lack such records.', [[[], goneOf(table)?.shards ?? 0]]),
     gauge('table_revision', 'Revision of the table this node goes by.', [[[], table.revision]]),
     gauge('cut_off', 'Whether this node has no contact to the hive, or to its logs.', [[[], isApart ? 1 : 0]]),
+    gauge(
+      'slow_node',
+      'Is 1 for each node whose work others do, because its disk or network is slow.',
+      slowNodes(membership).map(({ name, part }) => [['member', name, 'part', part], 1]),
+    ),
   ]
 }

@@ -12,6 +12,7 @@ import { broughtBlocksReceiver, distributeBroughtBlocks } from '../../replicatio
 import { ReplicaResponder } from '../../replication/reading/replica-responder.ts'
 import { ReplicaFetcher } from '../../replication/replicas/replica-fetcher.ts'
 import { DiskRoom } from '../../replication/disk/disk-room.ts'
+import { SyncTimer } from '../../replication/disk/sync-timer.ts'
 import { HintSender } from '../../replication/spooling/hint-sender.ts'
 import { releaseDepartedWriters } from '../../replication/writing/departed-writers.ts'
 import { logDataLoss } from '../../replication/replicas/data-loss-logger.ts'
@@ -66,6 +67,8 @@ export type OpenMember = Pick<PeerResponderDependencies, 'obey' | 'pushgateway' 
     appender: LogAppender
     hiveLog: HiveLog
     spool: Spool
+    /** Times the writes of the records that the replicas receive. */
+    writeTimer: SyncTimer
     peers: Peers
     origins: BlockOrigins
     hasCrashed: boolean
@@ -117,7 +120,11 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   })
   const repair = new ReplicaRepair({ ...deps, imports, replicas, own, fetcher, responder })
   const lossReports = new LossReports(deps, workers.losses, imports, origins)
+  // Records are written with O_DSYNC. Snapshots need fsync, which may be slow on its own, but are too rare to be measured.
+  const syncTimer = new SyncTimer(clock)
+  membership.reportSyncsBy(() => Math.max(deps.writeTimer.durationMs, syncTimer.durationMs))
   const stops = [
+    syncTimer.probe(deps.disk, `${deps.dataDirectory}/promhive/received`),
     origins.watch(clock, () => void openBlocks().catch(() => {})),
     logDataLoss(deps),
     distributeBroughtBlocks({ ...deps, give: (...given) => responder.give(...given) }),

@@ -272,6 +272,7 @@ export class MemberStorage implements HivePart {
       appender,
       hiveLog: this.#log,
       spool: this.#log.spool,
+      writeTimer: this.#records!.received.writeTimer,
       peers: this.#peers,
       origins: this.#origins,
       hasCrashed: !hasEnded,

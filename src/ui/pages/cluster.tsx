@@ -36,7 +36,7 @@ export default function ClusterPage() {
   const shards = shardHealth(status, replicas)
   const count = (state: string): number => shards.filter((shard) => shard.state === state).length
   const [lost, short, damaged, healthy] = [count('unavailable'), count('short'), count('damaged'), count('healthy')]
-  const isDegraded = down.length > 0 || healthy < shards.length
+  const isDegraded = down.length > 0 || healthy < shards.length || members.some(({ slow }) => slow !== undefined)
   const liveReplicas = replicas.filter(({ node }) => members.some(({ number, alive }) => number === node && alive))
   return (
     <>

@@ -1,0 +1,43 @@
+// Measures the round trips to the other nodes without any message of its own: each heartbeat echoes the send time of one other node's
+// heartbeat. The time includes the network, NATS and the main threads of both nodes, and does not depend on their wall clocks.
+import type { LatencyReport } from '../../protocols/bus/heartbeat.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import { heartbeatEveryMs } from './timers.ts'
+
+const validMs = 10 * heartbeatEveryMs
+
+export class RoundTrips {
+  readonly #own: NodeId
+  readonly #clock: Clock
+  /** By node: the send time of its last heartbeat by its own clock, minus the arrival by this node's. */
+  readonly #offsetsMs = new Map<NodeId, number>()
+  readonly #measured = new Map<NodeId, Readonly<{ roundTripMs: number; atMs: number }>>()
+
+  constructor(own: NodeId, clock: Clock) {
+    this.#own = own
+    this.#clock = clock
+  }
+
+  hear(node: NodeId, { sentMs, echo }: LatencyReport): void {
+    const atMs = this.#clock.monotonicMs()
+    this.#offsetsMs.set(node, sentMs - atMs)
+    // An echo from the future is meant for an earlier process of this node.
+    if (echo?.node === this.#own && echo.sentMs <= atMs) this.#measured.set(node, { roundTripMs: atMs - echo.sentMs, atMs })
+  }
+
+  /** @param peers the other live nodes, by number. All nodes rotate through theirs in step, so that each gets about one echo a second. */
+  report(peers: readonly NodeId[]): Pick<LatencyReport, 'sentMs' | 'echo'> {
+    const sentMs = this.#clock.monotonicMs()
+    const turn = peers.filter((node) => node < this.#own).length + Math.round(this.#clock.nowMs() / heartbeatEveryMs)
+    const node = peers[turn % peers.length] ?? 0
+    const offsetMs = this.#offsetsMs.get(node)
+    return { sentMs, ...(offsetMs !== undefined && { echo: { node, sentMs: sentMs + offsetMs } }) }
+  }
+
+  /** The lower median: the time in which this node reaches a majority. A slow minority does not raise it. */
+  get medianMs(): number | undefined {
+    const recent = [...this.#measured.values()].filter(({ atMs }) => this.#clock.monotonicMs() - atMs < validMs)
+    return recent.map(({ roundTripMs }) => roundTripMs).sort((a, b) => a - b)[(recent.length - 1) >> 1]
+  }
+}

@@ -1,0 +1,104 @@
+// Finds nodes that are alive but much slower than the rest. Every write waits for the leaders of its shards, and every query for all
+// nodes, so one such node would slow down the whole hive. The planner moves its leadership and its work to others. It keeps its replicas.
+//
+// Each node publishes its round trip time and the duration of its syncs, and declares itself slow when a majority has been much quicker
+// for some seconds. So nothing moves if all nodes are equally slow, or in a hive of two.
+import type { Heartbeat, LatencyReport, SlowPart } from '../../protocols/bus/heartbeat.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+import type { Membership } from './membership.ts'
+import { RoundTrips } from './round-trips.ts'
+
+type LocalNode = Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned'>
+
+/** A part is slow if it takes longer than `leastMs`, and `slowFactor` times as long as on a majority of the members. */
+const measures = [
+  { part: 'disk', key: 'syncMs', leastMs: 1_000 },
+  { part: 'network', key: 'roundTripMs', leastMs: 250 },
+] as const
+const slowFactor = 4
+/** The number of successive checks, a heartbeat apart. Elapsed time would not do, because a single freeze would count as lasting. */
+const checksLeast = 10
+/**
+ * How long a slow node must be quick before it gets work again. The time doubles with each relapse, because the work itself may be what
+ * slows the node down. It starts over after the longest of these times without a relapse.
+ */
+const recoveryMs = { first: 120_000, max: 3_600_000 } as const
+
+export class SlowNodes {
+  /** The duration of this node's recent syncs; undefined until its storage is open. */
+  syncMs: () => number | undefined = () => undefined
+  readonly #node: LocalNode
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #roundTrips: RoundTrips
+  readonly #reports = new Map<NodeId, LatencyReport | undefined>()
+  #slowChecks = 0
+  #ownPart: SlowPart | undefined
+  #recoveryMs: number = recoveryMs.first
+  #recoveredMs = -Infinity
+  #parts: ReadonlyMap<NodeId, SlowPart> = new Map()
+
+  constructor(node: LocalNode, clock: Clock, logger: Logger) {
+    this.#node = node
+    this.#clock = clock
+    this.#logger = logger
+    this.#roundTrips = new RoundTrips(node.number, clock)
+  }
+
+  /** See `Membership.slowPartOf`. */
+  partOf(node: NodeId): SlowPart | undefined {
+    return this.#parts.get(node)
+  }
+
+  hear({ number, latency }: Heartbeat): void {
+    this.#reports.set(number, latency)
+    if (latency !== undefined) this.#roundTrips.hear(number, latency)
+  }
+
+  /** Makes this part of the next heartbeat. */
+  report(): LatencyReport {
+    const peers = this.#members.filter((node) => node !== this.#node.number && this.#node.isAlive(node))
+    return { ...this.#roundTrips.report(peers), roundTripMs: this.#roundTrips.medianMs, syncMs: this.syncMs(), slow: this.#ownPart }
+  }
+
+  /** To be called before every regular heartbeat. */
+  poll(): void {
+    if (this.#node.isPartitioned) return
+    const members = this.#members
+    const alive = members.filter((node) => this.#node.isAlive(node))
+    const majority = Math.floor(members.length / 2) + 1
+    const reports = alive.map((node) => this.#reports.get(node))
+    const own = this.report()
+    const slow = measures.find(({ key, leastMs }) => {
+      const ownMs = own[key] ?? 0
+      return ownMs > leastMs && reports.filter((report) => slowFactor * (report?.[key] ?? Infinity) < ownMs).length >= majority
+    })
+    this.#judge(slow?.part)
+    const declared = alive.flatMap((node, i) => (reports[i]?.slow === undefined ? [] : [[node, reports[i].slow] as const]))
+    // A majority must remain to do the work, so dead nodes count against the limit. A planner of an older release would move nothing.
+    this.#parts = new Map(reports.includes(undefined) ? [] : declared.slice(0, Math.max(0, alive.length - majority)))
+  }
+
+  get #members(): NodeId[] {
+    return this.#node.table.nodes.filter(({ state }) => state === 'member').map(({ number }) => number)
+  }
+
+  #judge(part: SlowPart | undefined): void {
+    const nowMs = this.#clock.monotonicMs()
+    this.#slowChecks = part === undefined ? 0 : this.#slowChecks + 1
+    if (this.#slowChecks >= checksLeast) {
+      if (this.#ownPart === undefined) {
+        const isRelapse = nowMs - this.#recoveredMs < recoveryMs.max
+        this.#recoveryMs = isRelapse ? Math.min(2 * this.#recoveryMs, recoveryMs.max) : recoveryMs.first
+        this.#logger.warn({ part, recovery_ms: this.#recoveryMs }, 'This node is much slower than the others, and offers them its work')
+      }
+      this.#ownPart = part
+      this.#recoveredMs = nowMs + this.#recoveryMs
+    } else if (this.#ownPart !== undefined && part === undefined && nowMs >= this.#recoveredMs) {
+      this.#ownPart = undefined
+      this.#logger.info({}, 'This node is no longer slow, and takes work again')
+    }
+  }
+}

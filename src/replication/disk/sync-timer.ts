@@ -1,0 +1,42 @@
+// Measures how long the disk takes to make something durable, so that a slow disk can be found (actors/membership/slow-nodes.ts).
+import { every, type Clock } from '../../ports/clock.ts'
+import type { Disk } from '../../ports/disk.ts'
+
+const probeEveryMs = 2_000
+/** How long a measurement says something about the disk. */
+const validMs = 2 * probeEveryMs
+
+/** Times one operation at a time. */
+export class SyncTimer {
+  readonly #clock: Clock
+  #startMs: number | null = null
+  #last = { durationMs: 0, endMs: -Infinity }
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** The duration of the last operation, or of the current one if that is longer; 0 if there was none recently. */
+  get durationMs(): number {
+    const nowMs = this.#clock.monotonicMs()
+    return Math.max(nowMs - this.#last.endMs < validMs ? this.#last.durationMs : 0, nowMs - (this.#startMs ?? nowMs))
+  }
+
+  async time(operation: () => Promise<void>): Promise<void> {
+    const startMs = (this.#startMs = this.#clock.monotonicMs())
+    try {
+      await operation()
+    } finally {
+      const endMs = this.#clock.monotonicMs()
+      this.#last = { durationMs: endMs - startMs, endMs }
+      this.#startMs = null
+    }
+  }
+
+  /** Keeps timing syncs of a directory, until the returned function is called. Errors are left for those who write there to report. */
+  probe(disk: Disk, directory: string): () => void {
+    return every(this.#clock, probeEveryMs, () => {
+      if (this.#startMs === null) this.time(() => disk.syncNames(directory)).catch(() => {})
+    })
+  }
+}

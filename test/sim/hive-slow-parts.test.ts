@@ -1,0 +1,118 @@
+// A part that is slow but alive must not slow down the clients of the other nodes, and the protection against that must do no harm.
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { Cancel } from '../../src/base/cancel.ts'
+import { seededRng } from '../../src/base/rng.ts'
+import { clusterBackend, clusterMetrics } from '../../src/server/hive/cluster-backend.ts'
+import { calm } from '../../src/simulation/faults.ts'
+import { HiveWorld } from '../../src/simulation/hive-world.ts'
+
+vi.setConfig({ testTimeout: 120_000 })
+const series = 12
+
+/** A hive in which a client of node b writes to all shards every two seconds, and reads what it has written. */
+async function hiveOf(names = ['a', 'b', 'c']) {
+  const world = new HiveWorld(seededRng(1), { shards: 4, chunkRangeMs: 7_200_000, work: 'writes' })
+  onTestFinished(() => world.end())
+  calm(world)
+  const { clock } = world
+  for (const name of names) {
+    world.startNode(name)
+    await clock.advance(2_000)
+  }
+  await clock.advance(45_000)
+  const { storage, roles, membership } = world.node('b')
+  const appender = storage.appender.receiving()
+  const handles = Uint32Array.from({ length: series }, (_, i) => appender.open(['__name__', 'written', 'i', `${i}`]))
+  const request = async () => {
+    const timeMs = Math.floor(clock.nowMs())
+    await appender.append({ length: series, handles, values: new Float64Array(series).fill(timeMs), times: null, timeMs })
+    const writtenMs = clock.nowMs()
+    const { values } = await roles.queries.ruleQuery('min(written)', timeMs, new Cancel(), { httpRequest: {} })
+    expect(values[0]).toBe(timeMs)
+    return { writeMs: writtenMs - timeMs, queryMs: clock.nowMs() - writtenMs }
+  }
+  /** Returns the median latencies. */
+  const serve = async (seconds) => {
+    const all = []
+    for (const endMs = clock.nowMs() + seconds * 1000; clock.nowMs() < endMs;)
+      all.push((await world.run(Promise.all([request(), clock.sleep(2_000)])))[0])
+    const median = (key) => all.map((one) => one[key]).sort((a, b) => a - b)[all.length >> 1]
+    return { writeMs: median('writeMs'), queryMs: median('queryMs') }
+  }
+  const status = () => clusterBackend('h', membership, async () => []).status()
+  const idle = () => status().nodes.flatMap(({ name, workPercent }) => (workPercent === 0 ? name : []))
+  return { world, membership, serve, status, idle }
+}
+
+function expectQuick(after, before) {
+  for (const key of ['writeMs', 'queryMs']) expect(after[key], key).toBeLessThan(3 * before[key])
+}
+
+it.each([
+  ['c', 'network', { distanceMs: 400 }],
+  ['a', 'network', { distanceMs: 400 }],
+  ['c', 'disk', { syncMs: 4_000 }],
+])('node %s with a slow %s loses its work and its leadership, but no replica', async (name, part, delays) => {
+  const { world, membership, serve, status, idle } = await hiveOf()
+  const replicas = () => status().shards.map(({ ready }) => ready.toSorted())
+  const [before, replicasBefore] = [await serve(10), replicas()]
+  Object.assign(world.machine(name), delays)
+  await serve(26)
+  expectQuick(await serve(10), before)
+  await serve(60)
+  expect(idle()).toEqual([name])
+  expect(status().shards.map(({ ready }) => ready[0])).not.toContain(name)
+  expect(replicas()).toEqual(replicasBefore)
+  expect(status()).toMatchObject({ settled: true, warnings: [expect.stringMatching(`${part}.* of ${name} is slow`)] })
+  expect(clusterMetrics(membership).at(-1).samples).toMatchObject([{ labels: ['member', name, 'part', part], value: 1 }])
+})
+
+it.each([
+  ['all nodes are far apart', 'abc', 'abc', { distanceMs: 200 }, 40],
+  ['all disks are slow', 'abc', 'abc', { syncMs: 4_000 }, 40],
+  ['most disks are slow', 'abc', 'ac', { syncMs: 4_000 }, 40],
+  ['one of two nodes is slow', 'ab', 'a', { distanceMs: 400, syncMs: 4_000 }, 40],
+  ['a node is in another region', 'abc', 'c', { distanceMs: 60 }, 40],
+  ['a node is slow for a moment', 'abc', 'c', { distanceMs: 400 }, 4],
+])('nothing moves if %s', async (_, names, slow, delays, seconds) => {
+  const { world, serve, status } = await hiveOf([...names])
+  const { revision } = status()
+  for (const name of slow) Object.assign(world.machine(name), delays)
+  await serve(seconds)
+  for (const name of slow) Object.assign(world.machine(name), { distanceMs: 0, syncMs: 0 })
+  await serve(20)
+  expect(status()).toMatchObject({ revision, warnings: [] })
+})
+
+it('a majority keeps working when a second node becomes slow, or dies', async () => {
+  const { world, serve, idle } = await hiveOf()
+  world.machine('a').distanceMs = 400
+  await serve(20)
+  world.machine('c').syncMs = 4_000
+  await serve(30)
+  expect(idle()).toEqual(['a'])
+  world.crash('c')
+  await serve(20)
+  expect(idle()).toEqual(['c'])
+})
+
+it('a node that is slow on and off returns once, and later after a relapse', async () => {
+  const { world, status, idle } = await hiveOf()
+  const slowThenQuick = async (quickMs) => {
+    world.machine('c').distanceMs = 400
+    await world.clock.advance(20_000)
+    world.machine('c').distanceMs = 0
+    await world.clock.advance(quickMs)
+  }
+  await slowThenQuick(60_000)
+  const { revision } = status()
+  await slowThenQuick(100_000)
+  expect([idle(), status().revision]).toEqual([['c'], revision])
+  await world.clock.advance(40_000)
+  expect([idle(), status().warnings]).toEqual([[], []])
+  expect(status().shards.map(({ ready }) => ready[0])).toContain('c')
+  await slowThenQuick(200_000)
+  expect(idle()).toEqual(['c'])
+  await world.clock.advance(60_000)
+  expect(idle()).toEqual([])
+})
