@@ -89,6 +89,10 @@ export interface SharedLog extends Log {
   refresh(shard: ShardId): Promise<Readonly<{ first: Offset; end: Offset }>>
   /** Whether a shard's log exists. Throws UNAVAILABLE if NATS does not respond. */
   isThere(shard: ShardId): Promise<boolean>
+  /** The server that leads a shard's log; null if that is unknown, or if no other server could. Never rejects. */
+  leaderOf(shard: ShardId): Promise<string | null>
+  /** Asks the leader of a shard's log to hand over to another server. Throws UNAVAILABLE. */
+  stepDown(shard: ShardId): Promise<void>
   /**
    * Declares that a shard's log has been created and begins at `first` or later. If it goes missing, only `restart` creates it again; until
    * then, appends are `unavailable` and `follow` fails with `regressed`. A record that gets an offset below `first` went to another log, so

@@ -120,6 +120,14 @@ class NatsLog implements SharedLog {
     return (await this.#streams.state(this.#names.logStream(shard))) !== null
   }
 
+  leaderOf(shard: ShardId): Promise<string | null> {
+    return this.#streams.leaderOf(this.#names.logStream(shard))
+  }
+
+  stepDown(shard: ShardId): Promise<void> {
+    return this.#streams.stepDown(this.#names.logStream(shard))
+  }
+
   expect(shard: ShardId, first: Offset): void {
     this.#expected.add(shard)
     this.#ends.begins(shard, first)

@@ -22,6 +22,8 @@ const noPeers = new Set([10005, 10074])
 const bytesRequired = 10113
 
 const makeMsMax = 5000
+/** A server with a slow disk responds only between two syncs. */
+const stepDownMs = 10_000
 /** If the account demands a size limit and none is configured, each shard's log gets this share of its storage: 16 shards use half. */
 const logShare = 1 / 32
 const logBytes = 1 << 30
@@ -53,6 +55,24 @@ export class Streams {
         return null
       }
       throw unavailable(`ask for the stream ${name}`, thrown)
+    }
+  }
+
+  /** Null if the leader does not respond, or is the stream's only server. */
+  async leaderOf(name: string): Promise<string | null> {
+    if (!this.#link.connected || !this.#link.clustered) return null
+    const info = await this.#link.manager.streams.info(name).catch(() => null)
+    return info === null || info.config.num_replicas === 1 ? null : info.cluster?.leader || null
+  }
+
+  /** Does not retry, because a second request could reach the new leader. @throws PromhiveError UNAVAILABLE */
+  async stepDown(name: string): Promise<void> {
+    try {
+      const message = await this.#link.connection!.request(`$JS.API.STREAM.LEADER.STEPDOWN.${name}`, '', { timeout: stepDownMs })
+      const { error } = message.json<{ error?: { description: string } }>()
+      if (error !== undefined) throw new Error(error.description)
+    } catch (thrown) {
+      throw unavailable(`change the leader of the stream ${name}`, thrown)
     }
   }
 

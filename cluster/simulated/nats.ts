@@ -10,7 +10,7 @@ import { embeddedBus } from '../embedded/bus.ts'
 import type { Bus, SharedLog, Table, VersionedValue } from '../ports.ts'
 import { simulatedBus, type BusFaults } from './bus.ts'
 import { reconnectingBus } from './reconnecting-bus.ts'
-import { simulatedSharedLog } from './shared-log.ts'
+import { simulatedSharedLog, type SimulatedServers } from './shared-log.ts'
 import { simulatedTable, tableStream } from './shared-table.ts'
 import { Stream } from './stream.ts'
 
@@ -22,6 +22,7 @@ export interface SimulatedNats {
   readonly faults: NatsFaults
   /** Faults of the bus. */
   readonly busFaults: BusFaults
+  readonly servers: SimulatedServers
   /** A node's connection. Connecting again under the same name, as after a crash, ends the one before. */
   connect(node: string): SimulatedConnection
   /** Disconnects a node from NATS, or reconnects it. */
@@ -86,6 +87,7 @@ const responseWaitMs = 2000
 
 export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const faults: NatsFaults = { lostRequest: 0, lostReply: 0, delayMs: [0, 0] }
+  const servers: SimulatedServers = { syncMs: [0, 0, 0], allowsStepDown: true }
   const network = simulatedBus(embeddedBus(clock), clock, rng.fork())
   /** The first NATS cluster, and the one that nodes may move to. */
   const stores = [new Store(), new Store()] as const
@@ -111,7 +113,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
       delayMs,
       refuses: () => !open() || (!hasServer(node) && luck.chance(0.5)),
       hears: (one) => open() && connected(node) && responds(one),
-      async request(one, serve) {
+      async request(one, serve, syncMs = 0) {
         const startMs = clock.monotonicMs()
         const noResponse = async (): Promise<null> => {
           await clock.sleep(startMs + responseWaitMs - clock.monotonicMs())
@@ -126,6 +128,11 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
           if (luck.chance(0.2)) serve()
           return noResponse()
         }
+        if (syncMs >= responseWaitMs) {
+          clock.after(syncMs, serve)
+          return noResponse()
+        }
+        if (syncMs > 0) await clock.sleep(syncMs)
         const response = serve()
         await clock.sleep(delayMs())
         return !open() || !connected(node) || luck.chance(faults.lostReply) ? noResponse() : response
@@ -140,7 +147,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
     const route = wire(node, () => open)
     const store = stores[moved.has(node) ? 1 : 0]
     const streamsIn = ({ stream, streams, sentOf }: Store): Pick<SimulatedConnection, 'log' | 'sent'> => ({
-      log: simulatedSharedLog(route, stream, connected(node) ? streams : new Map()),
+      log: simulatedSharedLog(route, stream, connected(node) ? streams : new Map(), servers),
       sent: (shard) => simulatedTable(route, sentOf(shard)),
     })
     const connection = {
@@ -179,6 +186,7 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
 
   return {
     faults,
+    servers,
     busFaults: network.faults,
     connect,
     cut(node, cut) {

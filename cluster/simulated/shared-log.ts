@@ -12,13 +12,22 @@ const recordBytesMax = (1 << 20) - 1024
 /** The maximum number of records that one read request returns. */
 const readRecordsMax = 64
 
+/** The servers of a cluster: the time that each needs to store a record as a leader, and whether clients may change leaders. */
+export type SimulatedServers = { readonly syncMs: number[]; allowsStepDown: boolean }
+
 /** @param known streams that a node learns of when it connects. */
-export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream, known: ReadonlyMap<number, Stream>): SharedLog {
+export function simulatedSharedLog(
+  wire: Wire,
+  stream: (shard: number) => Stream,
+  known: ReadonlyMap<number, Stream>,
+  servers: SimulatedServers,
+): SharedLog {
   const ends = new SharedEnds()
   for (const [shard, { first, last }] of known) ends.refreshed(shard, { first, end: last })
   /** Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again. */
   const expected = new Set<number>()
   const isLost = (shard: number): boolean => expected.has(shard) && stream(shard).isMissing
+  const serverOf = (shard: number): number => (shard + stream(shard).stepDowns) % servers.syncMs.length
   const underWay = new Set<Promise<unknown>>()
   const cancels = new Set<() => void>()
   let closed = false
@@ -34,8 +43,10 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
       // prettier-ignore
       return { kind: 'ambiguous', why: 'the log has lost its end' }
     const heard = ends.heard(shard)
-    const outcome = await wire.request(stream(shard), () =>
-      isLost(shard) ? 'lost' : (stream(shard).append(publisher, sequence, bytes) ?? 'full'),
+    const outcome = await wire.request(
+      stream(shard),
+      () => (isLost(shard) ? 'lost' : (stream(shard).append(publisher, sequence, bytes) ?? 'full')),
+      servers.syncMs[serverOf(shard)],
     )
     if (outcome === 'lost') return { kind: 'unavailable', why: 'simulated: there is no such stream' }
     if (outcome === null) return { kind: 'ambiguous', why: 'simulated: no response' }
@@ -82,6 +93,11 @@ export function simulatedSharedLog(wire: Wire, stream: (shard: number) => Stream
     first: (shard) => ends.first(shard),
     refresh,
     isThere: (shard) => request(shard, 'ask for the log', ({ isMissing }) => !isMissing),
+    leaderOf: (shard) => wire.request(stream(shard), () => `s${serverOf(shard)}`, servers.syncMs[serverOf(shard)]),
+    async stepDown(shard) {
+      if (!servers.allowsStepDown) throw new PromhiveError('UNAVAILABLE', 'simulated: permissions violation', { shard })
+      await request(shard, 'change the leader', (one) => one.stepDowns++)
+    },
     expect(shard, first) {
       expected.add(shard)
       ends.begins(shard, first)

@@ -8,6 +8,8 @@ export class Stream {
   bytes = 0
   bytesMax = Infinity
   leaderlessUntilMs = 0
+  /** How often its leader has handed over to the next server. */
+  stepDowns = 0
   /** Whether the stream has not been created yet, or was lost. */
   isMissing = true
   readonly watchers = new Set<() => void>()

@@ -5,7 +5,7 @@ import type { Stream } from './stream.ts'
 export interface Wire {
   readonly clock: Clock
   /** Null if no response arrived in time. `serve` may have run nevertheless. */
-  request<T>(stream: Stream, serve: () => T): Promise<T | null>
+  request<T>(stream: Stream, serve: () => T, syncMs?: number): Promise<T | null>
   /** Whether the client knows that it is disconnected, so that it does not even try. */
   refuses(): boolean
   /** Whether the node receives messages of this stream now. */

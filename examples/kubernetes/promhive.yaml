@@ -3372,6 +3372,14 @@ data:
         for: 5m
         labels:
           severity: warning
+      - alert: PromhiveNatsServerSlow
+        annotations:
+          description: Check the disk and the network of {{ $labels.server }}. The alert
+            ends when it has not delayed writes for ten minutes.
+          summary: A NATS server was much slower than the others.
+        expr: max by (server) (promhive_cluster_slow_nats_server{job="promhive"}) == 1
+        labels:
+          severity: warning
       - alert: PromhiveRecordsSpooled
         annotations:
           description: '{{ $labels.namespace }}/{{ $labels.pod }} has spooled {{ $value

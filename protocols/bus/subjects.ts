@@ -69,6 +69,8 @@ export const subjects = {
   inventory: (node: NodeId) => requestSubject<number | null, InventoryListing | null>(`hive.inventory.${node}`),
   /** Sent by each query. After 0.5 s a rule asks by HTTP. Other queries continue, and may see a part of an append. */
   appends: (node: NodeId) => requestSubject<null, AppendReport>(`hive.appends.${node}`),
+  /** Names a NATS server whose streams the sender moves. A node that misses it may move them again, and lacks the warning. */
+  slowServer: topic<string>('hive.slow-server'),
   /** Returns a timeline for each claim. The requester tries the next node, and finally runs the election itself. */
   pairElections: (node: NodeId) => requestSubject<readonly Claim[], Timeline[]>(`pairs.${node}`),
 

@@ -153,6 +153,11 @@ const kinds = {
   'disk is slow': slowDown('syncMs', (degree) => 20 + degree * 1_000),
   'syncs of a node take seconds': slowDown('syncMs', (degree) => 3_000 + degree * 2_000),
   'node is far away': slowDown('distanceMs', (degree) => 300 + degree * 200),
+  'a NATS server is slow': ({ nats: { servers } }, { shard, degree }) => {
+    const server = shard % servers.syncMs.length
+    servers.syncMs[server] = 300 + degree * 4_000
+    return () => void (servers.syncMs[server] = 0)
+  },
   'service discovery does not answer a node': (world, { who }) => {
     world.unregistered.add(who)
     return () => void world.unregistered.delete(who)
@@ -263,7 +268,7 @@ export const absenceKinds: readonly FaultKind[] = [
 /** Kinds that make a process exit because it is fenced. They are drawn separately, too. */
 export const fencingKinds: readonly FaultKind[] = ['a node is cloned', 'a second hive is founded']
 /** Kinds in which a part is alive, but so slow that the hive should stop relying on it. They are drawn separately, too. */
-export const slowKinds: readonly FaultKind[] = ['node is far away', 'syncs of a node take seconds']
+export const slowKinds: readonly FaultKind[] = ['node is far away', 'syncs of a node take seconds', 'a NATS server is slow']
 const kindNames = (Object.keys(kinds) as FaultKind[]).filter(
   (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds, ...slowKinds].includes(kind),
 )

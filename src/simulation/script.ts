@@ -41,6 +41,7 @@ const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]
   'NATS loses its storage': ['stop and wipe NATS', 'start the empty NATS'],
   'nodes move to other NATS servers': ['move to other NATS servers'],
   'a stream has no leader': ['stall the stream of shard SHARD', 'resume the stream of shard SHARD'],
+  'a NATS server is slow': ['slow the NATS server of shard SHARD', 'repair the NATS server of shard SHARD'],
   'the table has no leader': ['stall the table', 'resume the table'],
   'a stream is full': ['fill the stream of shard SHARD', 'free the stream of shard SHARD'],
   'NATS loses questions and answers': ['disturb JetStream', 'repair JetStream'],

@@ -116,3 +116,37 @@ it('a node that is slow on and off returns once, and later after a relapse', asy
   await world.clock.advance(60_000)
   expect(idle()).toEqual([])
 })
+
+const stepDowns = (world) => [0, 1, 2, 3].map((shard) => world.nats.stream(shard).stepDowns)
+
+it.each([300, 4_000])('a NATS server whose syncs take %i ms loses its streams, and no second one does', async (syncMs) => {
+  const { world, serve, idle } = await hiveOf()
+  const before = await serve(10)
+  world.nats.servers.syncMs[0] = syncMs
+  await serve(26)
+  expectQuick(await serve(10), before)
+  expect([stepDowns(world), idle()]).toEqual([[1, 0, 0, 1], []])
+  for (const { member } of world.nodes) {
+    expect([member.recordsSpooled, member.warnings()]).toEqual([0, [expect.stringContaining('server s0 was slow')]])
+    expect(member.metrics().at(-1).samples).toMatchObject([{ labels: ['server', 's0'] }])
+  }
+  world.nats.servers.syncMs[2] = syncMs
+  await serve(30)
+  expect(stepDowns(world)).toEqual([1, 0, 0, 1])
+})
+
+it.each([
+  ['all NATS servers are slow', ({ nats }) => nats.servers.syncMs.fill(400), 0],
+  ['most NATS servers are slow', ({ nats }) => nats.servers.syncMs.fill(400, 1), 0],
+  ['the writer is far away', (world) => (world.machine('b').distanceMs = 400), 0],
+  ['a stream elects a leader', ({ nats }) => nats.loseLeader(1, 7_000), 0],
+  ['the account may not move them', ({ nats }) => Object.assign(nats.servers, { allowsStepDown: false }).syncMs.fill(4_000, 2), 1],
+])('streams stay, and writes work, if %s', async (_, event, warnings) => {
+  const { world, serve } = await hiveOf()
+  await serve(10)
+  event(world)
+  await serve(40)
+  expect(stepDowns(world)).toEqual([0, 0, 0, 0])
+  expect(world.node('b').member.warnings()).toHaveLength(warnings)
+  expect(world.log.filter((line) => line.includes('Cannot move the streams'))).toHaveLength(warnings)
+})

@@ -139,6 +139,12 @@ groups:
         annotations:
           summary: A node is much slower than the others, which do its work.
           description: 'Check the {{ $labels.part }} and the CPU of {{ $labels.member }}.'
+      - alert: PromhiveNatsServerSlow
+        expr: max by (server) (promhive_cluster_slow_nats_server{job="promhive"}) == 1
+        labels: { severity: warning }
+        annotations:
+          summary: A NATS server was much slower than the others.
+          description: 'Check the disk and the network of {{ $labels.server }}. The alert ends when it has not delayed writes for ten minutes.'
       - alert: PromhiveRecordsSpooled
         expr: promhive_cluster_records_kept{job="promhive"} > 0
         for: 10m

@@ -72,14 +72,14 @@ export function natsConfiguration(
   ports: Readonly<{ client: number; cluster: number; monitor: number }>,
   doors: Readonly<{ client: number; cluster: number; others: readonly number[] }>,
   store: string,
-  isLimited: boolean,
+  { isLimited = false, syncsAlways = false }: Readonly<{ isLimited?: boolean; syncsAlways?: boolean }>,
 ): string {
   const lines = [
     `server_name: ${name}`,
     `listen: "127.0.0.1:${ports.client}"`,
     `http: "127.0.0.1:${ports.monitor}"`,
     `client_advertise: "127.0.0.1:${doors.client}"`,
-    `jetstream { store_dir: ${JSON.stringify(store)}, max_mem: 64MB, max_file: 4GB }`,
+    `jetstream { store_dir: ${JSON.stringify(store)}, max_mem: 64MB, max_file: 4GB${syncsAlways ? ', sync_interval: always' : ''} }`,
   ]
   if (isLimited) appendAll(lines, limitedAccount)
   if (doors.others.length > 0)

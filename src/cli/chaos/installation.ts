@@ -40,6 +40,8 @@ export type Needs = Readonly<{
   hasDiscovery?: true
   /** Whether the hive has a limited NATS account, whose room others can use. */
   isLimited?: true
+  /** Whether NATS syncs each record, as the manual recommends. */
+  syncsAlways?: true
 }>
 
 export class Installation {
@@ -211,7 +213,7 @@ export class Installation {
       const home = this.#home(name)
       const file = join(home, 'nats.conf')
       const doors = { client: this.#natsDoors[i]!, cluster: clusterDoors[i]!, others: clusterDoors.filter((_, other) => other !== i) }
-      writeFileSync(file, natsConfiguration(name, ports[i]!, doors, join(home, 'store'), this.#needs.isLimited === true))
+      writeFileSync(file, natsConfiguration(name, ports[i]!, doors, join(home, 'store'), this.#needs))
       const url = `http://127.0.0.1:${ports[i]!.monitor}`
       return this.#program({ name, url, readyPath: '/healthz', directory: home, command: () => [program, '-c', file] })
     })

@@ -113,7 +113,7 @@ export const natsScenarios: readonly Scenario[] = [
 ]
 
 /** The server that leads most streams, according to the first server. */
-async function leaderOf(servers: readonly Program[]): Promise<Program> {
+export async function leaderOf(servers: readonly Program[]): Promise<Program> {
   const text = await (await fetch(`${servers[0]!.url}/jsz?accounts=1&streams=1`)).text()
   const led = servers.map(({ name }) => text.split(new RegExp(`"leader": ?"${name}"`)).length)
   return servers[led.indexOf(largest(led))]!

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, clientMetric } from './client.ts'
 import type { Installation } from './installation.ts'
+import { leaderOf } from './nats-scenarios.ts'
 import { clusterStatus, values } from './node-api.ts'
 import { whole } from './node-scenarios.ts'
 import type { Scenario } from './scenario.ts'
@@ -73,6 +74,18 @@ export const slowScenarios: readonly Scenario[] = [
       name: nodes[2]!.name,
       repair: slowDisk(nodes[2]!, syncMs, directory),
     })),
+    missing: whyNoSlowDisk,
+  },
+  {
+    ...slow(
+      'nats-slow-disk',
+      `the syncs of the nats-server that leads most streams take ${syncMs / 1000} s`,
+      async ({ natsServers, directory }) => {
+        const server = await leaderOf(natsServers)
+        return { name: server.name, repair: slowDisk(server, syncMs, directory) }
+      },
+    ),
+    needs: { ...whole, syncsAlways: true },
     missing: whyNoSlowDisk,
   },
 ]

@@ -12,6 +12,8 @@ const fullMs = 30_000
 export class LogStatus {
   /** Up to what time each local replica is known to be complete. */
   readonly confirmed = new ConfirmedEnds()
+  /** Gets the duration of each append that has succeeded or timed out. */
+  onAppend: (shard: ShardId, durationMs: number) => void = () => {}
   readonly #log: Pick<SharedLog, 'refresh'>
   readonly #clock: Clock
   /** When NATS last rejected a record because the log was full. */

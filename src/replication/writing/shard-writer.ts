@@ -264,6 +264,7 @@ export class ShardWriter {
     const failed = this.#announcedPublisher === record.publisher ? null : await this.#announce(record, publisher)
     const outcome = failed ?? (await log.append(this.#shard, record.bytes, { publisher, sequence: record.sequence }))
     status.noteAppend(outcome, startMs)
+    if (outcome.kind === 'ok' || outcome.kind === 'ambiguous') status.onAppend(this.#shard, clock.monotonicMs() - startMs)
     if (outcome.kind === 'ok') this.#written = outcome.offset
     return outcome
   }

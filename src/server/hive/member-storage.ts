@@ -13,6 +13,7 @@ import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts
 import { RecordAcks } from '../../replication/writing/record-acks.ts'
 import type { HiveLog } from '../../replication/writing/hive-log.ts'
 import { LogStatus } from '../../replication/writing/log-status.ts'
+import { SlowServers } from '../../replication/writing/slow-servers.ts'
 import { LogChanges } from '../../replication/replicas/log-changes.ts'
 import type { PeerResponderDependencies } from '../../replication/peers/peer-responder.ts'
 import { Peers } from '../../replication/peers/peers.ts'
@@ -52,6 +53,7 @@ export class MemberStorage implements HivePart {
   readonly fenced = this.#opened.promise.then(({ fenced }) => fenced)
   readonly #deps: MemberStorageDependencies
   readonly #logStatus: LogStatus
+  readonly #slowServers: SlowServers
   readonly #acks: RecordAcks
   readonly #peers: Peers
   readonly #origins: BlockOrigins
@@ -82,6 +84,8 @@ export class MemberStorage implements HivePart {
     this.#origins = new BlockOrigins({ ...deps, hive: this.id })
     this.horizon = new RetentionHorizon(deps.bus, deps.clock)
     this.#logStatus = new LogStatus(deps.log, deps.clock)
+    this.#slowServers = new SlowServers(deps)
+    this.#logStatus.onAppend = (shard, durationMs) => this.#slowServers.note(shard, durationMs)
     this.#acks = new RecordAcks(deps.bus, membership, deps.clock, this.#logStatus)
     this.#peers = new Peers(deps.http, membership, deps.clock)
     this.#changes = new LogChanges({
@@ -312,7 +316,13 @@ export class MemberStorage implements HivePart {
     return this.#logStatus.isUnresponsive
   }
 
+  warnings(): string[] {
+    const { server } = this.#slowServers
+    return server === null ? [] : [`The NATS server ${server} was slow in the last ten minutes, and was asked to hand over its streams`]
+  }
+
   metrics(): MetricFamily[] {
+    const { server } = this.#slowServers
     return [
       singleMetric(
         'gauge',
@@ -320,6 +330,12 @@ export class MemberStorage implements HivePart {
         'Records that wait on this node’s disk because the NATS servers do not accept them.',
         this.recordsSpooled,
       ),
+      {
+        name: 'promhive_cluster_slow_nats_server',
+        help: 'Is 1 for a NATS server that was much slower than the others in the last ten minutes.',
+        kind: 'gauge',
+        samples: server === null ? [] : [{ suffix: '', labels: ['server', server], value: 1 }],
+      },
     ]
   }
 
@@ -423,6 +439,7 @@ export class MemberStorage implements HivePart {
     this.#changes.stop()
     this.#parts?.stop()
     this.#acks.stop()
+    this.#slowServers.stop()
     this.horizon.stop()
     void this.#peers.close()
   }

@@ -571,7 +571,7 @@ export class Server {
               () => member.storage.recordsSpooled,
               () => member.storage.unsettled(),
               () => member.hive.natsFull(),
-              () => this.#setupWarnings?.list ?? [],
+              () => [...member.storage.warnings(), ...(this.#setupWarnings?.list ?? [])],
             ),
       alertmanager: this.#shownAlertmanager(),
       ownAlertmanagerConfig: () => this.#deps.alertmanager?.running() ?? null,
