@@ -85,6 +85,45 @@ function made<Name>(streams: Map<Name, Stream>, name: Name): Stream {
 /** How long a client waits for a response. */
 const responseWaitMs = 2000
 
+/** The state of a connection: whether it is open, reaches its server, and reaches the rest of the cluster through that. */
+type Reach = Readonly<Record<'open' | 'hasServer' | 'isConnected', () => boolean>>
+
+function wire(clock: Clock, luck: Rng, faults: NatsFaults, { open, hasServer, isConnected }: Reach): Wire {
+  const responds = (one: Stream): boolean => clock.monotonicMs() >= one.leaderlessUntilMs
+  const delayMs = (): number => faults.delayMs[0] + luck.next() * (faults.delayMs[1] - faults.delayMs[0])
+  let arrivalMs = 0
+  return {
+    clock,
+    delayMs,
+    refuses: () => !open() || (!hasServer() && luck.chance(0.5)),
+    hears: (one) => isConnected() && responds(one),
+    async request(one, serve, syncMs = 0) {
+      const startMs = clock.monotonicMs()
+      const noResponse = async (): Promise<null> => {
+        await clock.sleep(startMs + responseWaitMs - clock.monotonicMs())
+        return null
+      }
+      // All messages share one connection, so they arrive in the order in which they were sent.
+      arrivalMs = Math.max(arrivalMs, startMs + delayMs())
+      await clock.sleep(arrivalMs - startMs)
+      if (!isConnected() || luck.chance(faults.lostRequest)) return noResponse()
+      if (!responds(one)) {
+        // The old leader may have replicated the request before it died, so it can take effect without a response.
+        if (luck.chance(0.2)) serve()
+        return noResponse()
+      }
+      if (syncMs >= responseWaitMs) {
+        clock.after(syncMs, serve)
+        return noResponse()
+      }
+      if (syncMs > 0) await clock.sleep(syncMs)
+      const response = serve()
+      await clock.sleep(delayMs())
+      return !isConnected() || luck.chance(faults.lostReply) ? noResponse() : response
+    },
+  }
+}
+
 export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const faults: NatsFaults = { lostRequest: 0, lostReply: 0, delayMs: [0, 0] }
   const servers: SimulatedServers = { syncMs: [0, 0, 0], allowsStepDown: true }
@@ -102,49 +141,16 @@ export function simulatedNats(clock: Clock, rng: Rng): SimulatedNats {
   const wake = (): void => {
     for (const { all } of stores) for (const one of all) one.changed()
   }
-  const responds = (one: Stream): boolean => clock.monotonicMs() >= one.leaderlessUntilMs
-
-  const wire = (node: string, open: () => boolean): Wire => {
-    const luck = rng.fork()
-    const delayMs = (): number => faults.delayMs[0] + luck.next() * (faults.delayMs[1] - faults.delayMs[0])
-    let arrivalMs = 0
-    return {
-      clock,
-      delayMs,
-      refuses: () => !open() || (!hasServer(node) && luck.chance(0.5)),
-      hears: (one) => open() && connected(node) && responds(one),
-      async request(one, serve, syncMs = 0) {
-        const startMs = clock.monotonicMs()
-        const noResponse = async (): Promise<null> => {
-          await clock.sleep(startMs + responseWaitMs - clock.monotonicMs())
-          return null
-        }
-        // All messages share one connection, so they arrive in the order in which they were sent.
-        arrivalMs = Math.max(arrivalMs, startMs + delayMs())
-        await clock.sleep(arrivalMs - startMs)
-        if (!open() || !connected(node) || luck.chance(faults.lostRequest)) return noResponse()
-        if (!responds(one)) {
-          // The old leader may have replicated the request before it died, so it can take effect without a response.
-          if (luck.chance(0.2)) serve()
-          return noResponse()
-        }
-        if (syncMs >= responseWaitMs) {
-          clock.after(syncMs, serve)
-          return noResponse()
-        }
-        if (syncMs > 0) await clock.sleep(syncMs)
-        const response = serve()
-        await clock.sleep(delayMs())
-        return !open() || !connected(node) || luck.chance(faults.lostReply) ? noResponse() : response
-      },
-    }
-  }
 
   const connect = (node: string): SimulatedConnection => {
     connections.get(node)?.close()
     let open = true
     const bus = reconnectingBus(network.member(node), () => open && hasServer(node), clock, rng.fork())
-    const route = wire(node, () => open)
+    const route = wire(clock, rng.fork(), faults, {
+      open: () => open,
+      hasServer: () => hasServer(node),
+      isConnected: () => open && connected(node),
+    })
     const store = stores[moved.has(node) ? 1 : 0]
     const streamsIn = ({ stream, streams, sentOf }: Store): Pick<SimulatedConnection, 'log' | 'sent'> => ({
       log: simulatedSharedLog(route, stream, connected(node) ? streams : new Map(), servers),

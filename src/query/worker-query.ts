@@ -40,6 +40,7 @@ import { storedSeries } from '../storage/worker/stored-series.ts'
 import type {
   CostResponse,
   FinalResponse,
+  LeavesResponse,
   LeafOverlay,
   LeavesRequest,
   ProvideRequest,
@@ -97,8 +98,49 @@ type Coordinated = {
 
 export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvide' | 'queryMore' | 'queryDrop'
 
+function* stageSteps(
+  state: WorkerState,
+  { leaves, starts, mayEncode, request, remote, localFromMs, isolation }: LeavesRequest,
+  context: RequestContext,
+): Steps<WorkerResponse<LeavesResponse>> {
+  const { head, blocks, queried, recent } = state
+  const view = head.views.open(recent.capsOf(isolation))
+  const hints = state.hinted.openParts(context.shards, isolation)
+  const sourceOf = (more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
+    storedSeries(state, { view, shards: context.shards, fromMs, hints: hints.parts }, more)
+  try {
+    let budget = budgetOf(request, context.memory, view, context)
+    const { total, isMeant } = blocks.hashFilter(context.shards)
+    const local = sourceOf()
+    const packed: ReturnType<typeof packLeafResult>[] = []
+    for (const [i, leaf] of leaves.entries()) {
+      if (i > 0 && starts?.includes(i)) budget = budgetOf(request, context.memory, view, context)
+      queried.queried(leaf.matchers)
+      const elsewhere = remote?.[i] ?? []
+      const source = elsewhere.length === 0 ? local : sourceOf([remotePart(elsewhere, total, isMeant)], localFromMs?.[i])
+      const coverage = leaf.notesCoverage === true ? new Uint8Array(leaf.grid.steps) : null
+      const plain = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
+      const result = yield* pushdownSteps(leaf, plain, budget)
+      packed.push(packLeafResult(coverage === null ? result : { ...result, coverage }))
+      if (budget.takePause()) yield
+    }
+    const messages = packed.map(({ message }) => message)
+    if (mayEncode === true && context.memory.usedBytes < encodedBytesMax && leaves.every((leaf) => leaf.notesCoverage !== true)) {
+      const bytes = new Uint8Array(codec.pack(messages))
+      budget.reserve(bytes.length)
+      return { body: bytes, transfer: [bytes.buffer] }
+    }
+    // Unlike columns, these are copied to the main thread
+    for (const { message } of packed) budget.reserve(copiedBytes(message.labels) + copiedBytes(message.result.raw))
+    return { body: messages, transfer: packed.flatMap(({ transfer }) => transfer) }
+  } finally {
+    hints.close()
+    view.close()
+  }
+}
+
 export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
-  const { head, blocks, pages, queryMemory, queried, recent } = state
+  const { head, pages, queryMemory, queried, recent } = state
   /** Queries that wait for their next request: single ones, and batches. */
   const coordinated = new Map<number, readonly Coordinated[]>()
   return {
@@ -125,41 +167,7 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
         query.schedule = new LeafSchedule(query.planned, query.evaluation, query.budget, { pushdownFromMs })
       return serve(queries, nextSteps(queries, form === 'cost' ? sampledLeaves(queries[0]!.planned) : []))
     },
-    *runLeaves({ leaves, starts, mayEncode, request, remote, localFromMs, isolation }, context) {
-      const view = head.views.open(recent.capsOf(isolation))
-      const hints = state.hinted.openParts(context.shards, isolation)
-      const sourceOf = (more: readonly SeriesPart[] = [], fromMs = -Infinity): SeriesSource =>
-        storedSeries(state, { view, shards: context.shards, fromMs, hints: hints.parts }, more)
-      try {
-        let budget = budgetOf(request, context.memory, view, context)
-        const { total, isMeant } = blocks.hashFilter(context.shards)
-        const local = sourceOf()
-        const packed: ReturnType<typeof packLeafResult>[] = []
-        for (const [i, leaf] of leaves.entries()) {
-          if (i > 0 && starts?.includes(i)) budget = budgetOf(request, context.memory, view, context)
-          queried.queried(leaf.matchers)
-          const elsewhere = remote?.[i] ?? []
-          const source = elsewhere.length === 0 ? local : sourceOf([remotePart(elsewhere, total, isMeant)], localFromMs?.[i])
-          const coverage = leaf.notesCoverage === true ? new Uint8Array(leaf.grid.steps) : null
-          const plain = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
-          const result = yield* pushdownSteps(leaf, plain, budget)
-          packed.push(packLeafResult(coverage === null ? result : { ...result, coverage }))
-          if (budget.takePause()) yield
-        }
-        const messages = packed.map(({ message }) => message)
-        if (mayEncode === true && context.memory.usedBytes < encodedBytesMax && leaves.every((leaf) => leaf.notesCoverage !== true)) {
-          const bytes = new Uint8Array(codec.pack(messages))
-          budget.reserve(bytes.length)
-          return { body: bytes, transfer: [bytes.buffer] }
-        }
-        // Unlike columns, these are copied to the main thread
-        for (const { message } of packed) budget.reserve(copiedBytes(message.labels) + copiedBytes(message.result.raw))
-        return { body: messages, transfer: packed.flatMap(({ transfer }) => transfer) }
-      } finally {
-        hints.close()
-        view.close()
-      }
-    },
+    runLeaves: (request, context) => stageSteps(state, request, context),
     queryProvide({ id, results, overlays = [], hidden = [] }, context) {
       const queries = resume(id, context)
       for (const query of queries) query.hidden = [...query.hidden, ...hidden]

@@ -110,6 +110,30 @@ describe.skipIf(natsMissing !== '')(
       }
     })
 
+    it('a user who may not move the leader of a stream keeps writing', { timeout: 120_000 }, async () => {
+      const config = `authorization { users: [{ user: free, password: hidden },
+        { user: limited, password: hidden, permissions: { publish: { deny: ["$JS.API.STREAM.LEADER.>"] } } }] }`
+      const [nats, hive] = [await startNats({ servers: 3, config }), newHive()]
+      const connect = (user) => natsNode(nats, hive, { credentials: { kind: 'password', user, password: secret('hidden') } })
+      const [free, limited] = [await connect('free'), await connect('limited')]
+      const writes = async () => (await limited.log.append(0, Uint8Array.of(1), { publisher: 1, sequence: 1 })).kind === 'ok'
+      try {
+        await until('the stream takes records', writes, 30_000)
+        await expect(limited.log.stepDown(0)).rejects.toThrow(/permissions violation/i)
+        const leaders = new Set()
+        const hasMoved = async () => {
+          const leader = await free.log.leaderOf(0)
+          if (leader !== null && leaders.add(leader).size === 1) await free.log.stepDown(0).catch(() => {})
+          return leaders.size > 1
+        }
+        await until('another user has moved the leader', hasMoved, 30_000)
+        await until('the stream takes records again', writes, 30_000)
+      } finally {
+        await Promise.all([free.close(), limited.close()])
+        await nats.close()
+      }
+    })
+
     it('servers that take more than a follower bears: a record has its own limit', async () => {
       const nats = await startNats({ config: 'max_payload: 8MB' })
       const node = await natsNode(nats, newHive())

@@ -66,6 +66,7 @@ function hive({
     get isPartitioned() {
       return world.cutOff.has(1)
     },
+    slowPartOf: () => undefined,
     isAlive: (node) => !world.dead.has(node),
     onChange: () => () => {},
     learn: () => {},
