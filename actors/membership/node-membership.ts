@@ -98,6 +98,7 @@ export class NodeMembership implements Membership {
   readonly #lost: LostTable
   readonly #unreached: UnreachedNodes
   readonly #slow: SlowNodes
+  #isFetchingTable = false
   #stopped = false
 
   private constructor({ number, localTable, wasDrained }: Joined, options: MembershipOptions, deps: MembershipDependencies) {
@@ -429,10 +430,24 @@ export class NodeMembership implements Membership {
     if (this.fence !== null) return
     this.#assigner.poll()
     void this.#lost.poll()
+    void this.#fetchTableIfSlow()
     void this.#unreached.poll(this)
     void this.#publishEntry()
     void this.#planner.poll()
     this.#timer = this.#deps.clock.after(untilMark(this.#deps.clock, heartbeatEveryMs), () => this.#heartbeat())
+  }
+
+  /**
+   * A slow node's reads of the table may all time out. It would then keep its work, and its claims would hold back the acks of the new
+   * leaders. So it also polls the other nodes, whose responses bring their table.
+   */
+  async #fetchTableIfSlow(): Promise<void> {
+    if (this.#isFetchingTable || this.#slow.report().slow === undefined) return
+    const { nodes, revision } = this.table
+    if (!nodes.some(({ number }) => this.isAlive(number) && this.revisionOf(number) > revision)) return
+    this.#isFetchingTable = true
+    await this.#unreached.others?.().catch(() => {})
+    this.#isFetchingTable = false
   }
 
   #sendHeartbeat(): void {

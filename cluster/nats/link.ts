@@ -32,6 +32,8 @@ const responseMs = 2000
 /** The timeout of one JetStream API request, and for how long such a request is retried. */
 const requestMs = 700
 const silenceMsMax = 4000
+/** Replaces `requestMs` if the round trip to the server alone takes over half of that. */
+const distantRequestMs = 3000
 const firstTryMs = 5000
 const retryMs = 1000
 const reconnectFailuresMax = 20
@@ -47,6 +49,8 @@ export class NatsLink {
   /** Null until the first connection succeeds. The same object is then kept across reconnections. */
   connection: NatsConnection | null = null
   #manager: JetStreamManager | null = null
+  #distantManager: JetStreamManager | null = null
+  #isDistant = false
   connected = false
   #closed = false
   /** Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages. */
@@ -84,7 +88,7 @@ export class NatsLink {
   /** The JetStream API, without retries. @throws PromhiveError UNAVAILABLE without a connection. */
   get manager(): JetStreamManager {
     if (this.#manager === null || !this.connected) throw new PromhiveError('UNAVAILABLE', 'there is no connection to NATS')
-    return this.#manager
+    return this.#isDistant ? this.#distantManager! : this.#manager
   }
 
   /** Sends a JetStream API request, and retries it for a while if there is no response, as happens during a leader election. */
@@ -96,9 +100,15 @@ export class NatsLink {
         return await request(this.manager)
       } catch (thrown) {
         if (!isNoResponse(thrown) || clock.monotonicMs() + waitMs - startMs > silenceMsMax) throw thrown
+        void this.#measureDistance()
         await clock.sleep(waitMs)
       }
     }
+  }
+
+  async #measureDistance(): Promise<void> {
+    const roundTripMs = await this.connection?.rtt().catch(() => 0)
+    this.#isDistant = (roundTripMs ?? 0) > requestMs / 2
   }
 
   /** Bytes of the largest message. The client forgets this limit while it reconnects, so the last known one applies then. */
@@ -208,6 +218,7 @@ export class NatsLink {
     void this.#watchRefusals(connection)
     try {
       this.#manager = await checked(connection, options)
+      this.#distantManager = await jetstreamManager(connection, { timeout: distantRequestMs, checkAPI: false })
     } catch (thrown) {
       await connection.close()
       throw thrown

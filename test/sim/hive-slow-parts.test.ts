@@ -5,13 +5,14 @@ import { seededRng } from '../../src/base/rng.ts'
 import { clusterBackend, clusterMetrics } from '../../src/server/hive/cluster-backend.ts'
 import { calm } from '../../src/simulation/faults.ts'
 import { HiveWorld } from '../../src/simulation/hive-world.ts'
+import { honest } from '../../src/simulation/mistakes.ts'
 
 vi.setConfig({ testTimeout: 120_000 })
 const series = 12
 
 /** A hive in which a client of node b writes to all shards every two seconds, and reads what it has written. */
-async function hiveOf(names = ['a', 'b', 'c']) {
-  const world = new HiveWorld(seededRng(1), { shards: 4, chunkRangeMs: 7_200_000, work: 'writes' })
+async function hiveOf(names = ['a', 'b', 'c'], mistake = honest) {
+  const world = new HiveWorld(seededRng(1), { shards: 4, chunkRangeMs: 7_200_000, work: 'writes', mistake })
   onTestFinished(() => world.end())
   calm(world)
   const { clock } = world
@@ -82,6 +83,21 @@ it.each([
   for (const name of slow) Object.assign(world.machine(name), { distanceMs: 0, syncMs: 0 })
   await serve(20)
   expect(status()).toMatchObject({ revision, warnings: [] })
+})
+
+it('a slow node that cannot read the table from NATS still hands over', async () => {
+  let stuck = ''
+  const connection = ({ table, ...rest }, name) => {
+    const read = () => (name === stuck ? new Promise(() => {}) : table.read())
+    return { ...rest, table: { ...table, read, watch: (handler) => table.watch((value) => name === stuck || handler(value)) } }
+  }
+  const { world, membership, serve, idle } = await hiveOf(undefined, { ...honest, connection })
+  const before = await serve(10)
+  stuck = 'c'
+  world.machine('c').distanceMs = 400
+  await serve(26)
+  expectQuick(await serve(10), before)
+  expect([idle(), world.node('c').membership.table.revision]).toEqual([['c'], membership.table.revision])
 })
 
 it('a majority keeps working when a second node becomes slow, or dies', async () => {
