@@ -40,12 +40,16 @@ export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLab
   }
 }
 
-/** The incidents that began while this alert was active: another node has evaluated the rule without its record. */
+/**
+ * The incidents that began while this alert was active: another node has evaluated the rule without its record. One that has fired and was
+ * resolved meanwhile is another outage, from before the clock was set back.
+ */
 function duplicatesOf(entry: IndexEntry, { seenAtMs }: Alert, ruleKey: string): IndexEntry[] {
   const { entries } = entry.series
   return entries
     .slice(entries.lastIndexOf(entry) + 1)
     .filter(({ startMs, traits }) => startMs <= seenAtMs && traits.ruleKey === ruleKey && traits.endReason !== 'duplicate')
+    .filter(({ firedMs, endMs, traits }) => firedMs === null || traits.endReason !== 'resolved' || endMs! >= seenAtMs)
 }
 
 type Context = Readonly<{ rule: EvaluatedRule; ruleKey: string; tenantLabel: string }>
