@@ -23,6 +23,7 @@ it.skipIf(SEED !== undefined)('the judge accepts an undisturbed run, and notices
   const { observed, records, readMs, problems, demanded } = await run(plan)
   expect(problems).toEqual([])
   expect(demanded).toBeGreaterThan(10)
+  expect(observed.results.filter(({ alerts }) => alerts.length > 0).length).toBeGreaterThan(100)
   const [page, resolution] = observed.pages.filter(({ alert }) => alert === 'LongDown h1')
   const problemsWith = (changes) => judge(plan, { ...observed, ...changes }).problems.map(({ text }) => text.split(/[:,]/)[0])
   const replacing = (old, ...pages) => problemsWith({ pages: observed.pages.flatMap((one) => (one === old ? pages : [one])) })

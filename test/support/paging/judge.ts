@@ -73,7 +73,10 @@ class AlertJudge {
   /** The latest time at which the rule fires for an outage that lasts from `fromMs` on. */
   #firedBy(fromMs: number): number {
     const { riseMs, forMs, absence } = this.model
-    const lagMs = riseMs[1] + (absence === 'marker' && this.#deadlines.isUnscraped(fromMs) ? lookbackMs : 0)
+    // After a step back, the last sample is at the end of the time that comes again
+    const isSetBack = this.#plan.events.some((event) => event.kind === 'the clock is set back' && event.fromMs <= fromMs + riseMs[1])
+    const staleAfterMs = lookbackMs + (isSetBack ? this.#deadlines.seenBy(fromMs, riseMs[1]) - fromMs - riseMs[1] : 0)
+    const lagMs = riseMs[1] + (absence === 'marker' && this.#deadlines.isUnscraped(fromMs) ? staleAfterMs : 0)
     const firedMs = this.#deadlines.countedBy(this.#deadlines.seenBy(fromMs, lagMs), forMs)
     const reset = this.#deadlines.resets.find((one) => fromMs < one.toMs && one.fromMs < firedMs)
     return reset === undefined ? firedMs : this.#firedBy(reset.toMs)

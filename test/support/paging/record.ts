@@ -27,9 +27,10 @@ export function recordProblems(plan: PagingPlan, observed: Observed, records: Re
   const isRecent = ({ timeline }: Incident) => timeline.some(({ atMs }) => Math.abs(nowMs - atMs) < inFlightMs)
   const changing = new Set([...records.values()].flat().filter(isRecent).map(({ id }) => id)) // prettier-ignore
   const [first] = records.values()
-  // After the clock was set back, ALERTS shows the samples from before
+  // After the clock was set back, ALERTS shows the samples from before, and the last of them for one more lookback
   const allowances = plan.events.flatMap((event) => eventKinds[event.kind].allowances(event, plan))
-  const hasSamples = !allowances.some(({ kind, toMs }) => kind === 'gap' && toMs >= plan.endMs)
+  const shownMs = plan.events.some(({ kind }) => kind === 'the clock is set back') ? 300_000 : 0
+  const hasSamples = !allowances.some(({ kind, toMs }) => kind === 'gap' && toMs + shownMs >= plan.endMs)
   for (const [node, incidents] of records) {
     const report = (alert: string, text: string, atMs = plan.endMs) => problems.push({ atMs, alert, text: `record of ${node}: ${text}` })
     for (const [one, other] of [
