@@ -186,7 +186,7 @@ describe.skipIf(missing !== '')(`viewing dashboards${missing === '' ? '' : ` (${
         unused: innerWidth - box('[data-grid]').right > 30 || box('[data-grid]').left > 260,
         crossed: box('[data-panel=stat] [data-value] > svg').top < box('[data-panel=stat] b').bottom - 1,
         broken: all('[data-panel=table] td').some((cell) => cell.clientHeight > 35),
-        figures: all('[aria-label=Legend] > :first-child').slice(0, 2).map((head) => head.querySelectorAll('b').length),
+        figures: all('[aria-label=Legend] > :first-child').slice(0, 2).map((head) => head.querySelectorAll('b').length || head.children.length - 1),
         scrolled: all('[aria-label=Legend]').some((legend) => legend.scrollWidth > legend.clientWidth),
       }
     })()`)
