@@ -47,6 +47,8 @@ export type AlertEvaluation = TextEvaluation &
     isSureWhereSeen: boolean
     /** During a warm-up: alerts that began before this time cannot end. */
     keepsBeforeMs?: number | undefined
+    /** Whether the result may still show the samples from before a downtime. It then confirms no alert that was firing at that time. */
+    mayBeOutdated?: boolean
     /** The time that this evaluation stands for. Default: all since the last one. */
     intervalMs?: number
     /** 0 = none. */
@@ -103,7 +105,8 @@ export class AlertingRule {
       if (known !== undefined && known.state !== 'inactive') {
         // An Alertmanager may have let the alert expire, or be waiting for its confirmation
         if ((known.validUntilMs ?? Infinity) <= timeMs || known.seenAtMs < (known.lastSentAtMs ?? -Infinity)) known.lastSentAtMs = null
-        Object.assign(known, { seenAtMs: timeMs, value: alert.value, annotations: alert.annotations })
+        const isUnconfirmed = evaluation.mayBeOutdated === true && known.state === 'firing' && isWarmingUp(known, evaluation)
+        Object.assign(known, { seenAtMs: isUnconfirmed ? known.seenAtMs : timeMs, value: alert.value, annotations: alert.annotations })
       } else {
         this.active.set(key, known === undefined ? alert : { ...alert, replaced: known })
         this.changes++

@@ -5,6 +5,7 @@ import type { Span } from '../base/span.ts'
 import { finishSteps } from '../base/steps.ts'
 import { pathOf } from '../base/url-path.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
+import { mayBeOutdated } from './confirmation.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { clockSetMs, GroupRecords } from './group-records.ts'
 import { lastWrittenMs } from './last-slot.ts'
@@ -21,7 +22,7 @@ import { writeStale, type WrittenSeries } from './written-series.ts'
 import { restrictedTo } from './owner.ts'
 import { GroupQueries } from './group-queries.ts'
 import { GroupWrites } from './group-writes.ts'
-import { warmUpMarginMs, warmUpMsMax, type WarmUp } from './warm-up.ts'
+import { catchUpMs, warmUpMsMax, type WarmUp } from './warm-up.ts'
 
 /** `file;name`: identifies a group in metrics, paging and reloads. */
 export function groupKey(group: Readonly<{ file: string; name: string }>): string {
@@ -315,6 +316,7 @@ export class GroupState {
       queryOffsetMs: this.#queryOffsetMs(),
       isSureWhereSeen,
       keepsBeforeMs: this.#keepsBeforeMs(rule, slotMs),
+      mayBeOutdated: !rule.isHeartbeat && mayBeOutdated(slotMs - this.#queryOffsetMs(), this.intervalMs, this.#environment),
       limit: this.options.limit,
       externalLabels: settings.externalLabels,
       externalUrl: flags.externalUrl,
@@ -479,11 +481,13 @@ export class GroupState {
     const warmUp = this.#warmUpAt(nowMs())
     const range = { sinceMs: lastSlotMs - this.#queryOffsetMs(), untilMs: nowMs() - this.#queryOffsetMs() }
     if (warmUp === null || warmUp.untilMs === this.#checkedWarmUpMs) return false
-    const scrapedMs = warmUp.untilMs - warmUpMarginMs
+    const scrapedMs = warmUp.untilMs - catchUpMs
     if (range.untilMs < scrapedMs || this.#rules.every(({ alerting }) => alerting !== null)) return false
     this.#checkedWarmUpMs = warmUp.untilMs
     const isAffected = warmUp.downtime.startMs < range.sinceMs && range.sinceMs < scrapedMs
     if (!isAffected || range.sinceMs + this.intervalMs < warmUp.untilMs) return false
+    // After such a gap, a slot before the new scrapes has only some of its series, for example no rates
+    if (warmUp.downtime.endMs - warmUp.downtime.startMs >= this.intervalMs) return true
     return (await lastWrittenMs(this.#rules, range, selectLast, this.#abort.signal).catch(() => null)) === null
   }
 

@@ -16,6 +16,8 @@ export type ScrapeIntervals = Readonly<{ globalMs: number; ofJobsMs: readonly nu
 const intervalMsMax = 60_000
 /** The default timeout of a scrape. */
 export const warmUpMarginMs = 10_000
+/** The end of the margin is for recording groups to catch up, at a poll every 5 s. The time before lets the second scrape finish. */
+export const catchUpMs = 7_000
 export const warmUpMsMax = 2 * intervalMsMax + warmUpMarginMs
 /** If samples came this shortly before a downtime, their senders are expected back. */
 const sendersExpectedMs = 600_000

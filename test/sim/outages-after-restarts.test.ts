@@ -113,9 +113,23 @@ it('an alert on a slow recording group keeps firing after a downtime of an hour'
   for (let i = 0; i < 4; i++) expect([...(await restart(site, 3_600)), ...(await site.pagesWithin(300))]).toEqual([])
 })
 
+it('an alert on a recorded rate keeps firing if the recording group runs before the second scrape', async () => {
+  const rules = [
+    { record: 'slow:up', expr: 'up' },
+    { record: 'slow:errors', expr: 'rate(errors[5m])' },
+  ]
+  const groups = [
+    { name: 'r', interval: '1m', rules },
+    { name: 'g', rules: [{ alert: 'Broken', expr: 'slow:errors > 0' }] },
+  ]
+  const site = started({ isHive: false, hosts: { h0: () => `errors ${site.nowMs}` }, rules: { '/rules.yml': groups } })
+  expect(await site.pagesWithin(200)).toEqual(['Broken h0 firing'])
+  for (let i = 0; i < 6; i++) expect([...(await restart(site, 610)), ...(await site.pagesWithin(120))]).toEqual([])
+})
+
 describe('a stored alert that nobody was notified of', () => {
   /** An alert fires under a silence, which expires while the server is down. */
-  async function silenced(isBroken, rules = inOneGroup(brokenRule)) {
+  async function silenced(isBroken, { rules = inOneGroup(brokenRule), downSeconds = 600 } = {}) {
     let broken = 0
     const site = started({
       isHive: false,
@@ -131,7 +145,7 @@ describe('a stored alert that nobody was notified of', () => {
     expect(await site.pagesWithin(100)).toEqual([])
     await site.stop()
     broken = Number(isBroken)
-    await site.pagesWithin(600)
+    await site.pagesWithin(downSeconds)
     site.install(rules)
     site.start()
     return site
@@ -145,8 +159,14 @@ describe('a stored alert that nobody was notified of', () => {
     expect(await (await silenced(true)).pagesWithin(notifiedWithin)).toEqual(['Broken h0 firing'])
   })
 
+  // The first evaluation comes before the first scrape in one of these, and after it in the other
+  it.each([215, 219])('is confirmed only by new samples after a downtime of %i s', async (downSeconds) => {
+    expect(await (await silenced(false, { downSeconds })).pagesWithin(100)).toEqual([])
+    expect(await (await silenced(true, { downSeconds })).pagesWithin(3 * 15 + 2)).toEqual(['Broken h0 firing'])
+  })
+
   it('pages after 200 s if its rule is not evaluated', async () => {
-    const site = await silenced(true, { '/rules.yml': [{ name: 'g', interval: '1d', rules: [brokenRule] }] })
+    const site = await silenced(true, { rules: { '/rules.yml': [{ name: 'g', interval: '1d', rules: [brokenRule] }] } })
     expect([await site.pagesWithin(195), await site.pagesWithin(10)]).toEqual([[], ['Broken h0 firing']])
   })
 
