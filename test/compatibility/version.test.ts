@@ -27,7 +27,7 @@ it('the lock file, the chart, the image, the changelog and the docs have the ver
   expect([lock.version, lock.packages[''].version]).toEqual([version, version])
   expect(read('charts/promhive/Chart.yaml').match(/^(version|appVersion): .*/gm)).toEqual([`version: ${version}`, `appVersion: ${version}`])
   expect(/^ARG VERSION=(.*)/m.exec(read('Dockerfile'))[1]).toBe(version)
-  expect(/^## (.*)/m.exec(read('CHANGELOG.md'))[1]).toBe(version)
+  expect(/^## (?!Unreleased$)(.*)/m.exec(read('CHANGELOG.md'))[1]).toBe(version)
   const pages = [
     'docs/exporters.md',
     'docs/kubernetes.md',
