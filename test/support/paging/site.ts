@@ -52,7 +52,7 @@ export type SiteOptions = {
   rules: RuleFiles
   seed?: number
 }
-/** `atMs` is monotonic, and the other times are wall times. The pager responds after `delayMs`. */
+/** `atMs` is monotonic, and the other times are wall times of the sender. The pager responds after `delayMs`. */
 export type Page = {
   atMs: number
   alert: string
@@ -150,7 +150,11 @@ export class Site {
     if (this.pager.isRefusing) return { status: 503 }
     for (const { labels, status, startsAt, endsAt } of alerts) {
       const alert = alertOf(labels)
-      const times = { wallMs: this.world.clock.nowMs(), startsAtMs: Date.parse(startsAt), endsAtMs: Date.parse(endsAt) }
+      const times = {
+        wallMs: this.world.clock.nowMs() + (this.world.machine(from)?.skewMs ?? 0),
+        startsAtMs: Date.parse(startsAt),
+        endsAtMs: Date.parse(endsAt),
+      }
       this.pages.push({ atMs: this.nowMs, alert, status, from, delayMs: this.pager.delayMs, ...times })
       this.world.say(`pager: ${alert} ${status}, from ${from}`)
     }
