@@ -95,7 +95,9 @@ async function describeServer(client: ApiClient, features: PromqlFeatures): Prom
     source,
     async diagnose(query: string, timeMs: number) {
       const parameters = Object.entries({ query, time: secondsText(timeMs) })
-      return (await client.request('POST', diagnosisPath, parameters, statusTimeoutMs)).data as QueryDiagnosis | null
+      const found = (await client.request('POST', diagnosisPath, parameters, statusTimeoutMs)).data as QueryDiagnosis | null
+      // Another server or a proxy may respond to an unknown path with anything
+      return typeof found?.message === 'string' ? found : null
     },
   }
   const assumed = `groups without an interval are evaluated every ${printDuration(config.global.evaluationIntervalMs)}, and alerts get no external labels`
