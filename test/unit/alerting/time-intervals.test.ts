@@ -55,3 +55,16 @@ it('finds the end of a mute, looks at each minute once, and a day ahead at most'
   expect(ends(Infinity)(route, 10, 3 * 1440 * minute)).toBe(1440 * minute + 10)
   expect(ends(Infinity)(route, 10, 60 * minute)).toBeNull()
 })
+
+it.each([
+  ['months', 6, 8, '2026-06-01', '2026-09-01'],
+  ['years', 2025, 2026, '2025-01-01', '2027-01-01'],
+  ['weekdays', 3, 3, '2026-07-01', '2026-07-02'],
+  ['weekdays', 5, 1, '1969-12-19', '1969-12-23'],
+  ['daysOfMonth', 2, 4, '2026-07-02', '2026-07-05'],
+  ['daysOfMonth', -3, -2, '2026-07-29', '2026-07-31'],
+  ['daysOfMonth', -1, -1, '2026-07-31', '2026-08-01'],
+])('%s %i to %i begin on %s and end before %s', (field, begin, end, from, until) => {
+  const times = [from, until].flatMap((day) => [Date.parse(day) - 1, Date.parse(day)])
+  expect(times.map((atMs) => isInside({ ...always, [field]: [{ begin, end }] }, atMs))).toEqual([false, true, true, false])
+})

@@ -135,3 +135,104 @@ it('writes heads alone, or with all blocks as a snapshot', async () => {
   await Promise.all([cuts.snapshotTo('/copy', [shard]), runJobs()])
   expect(durable('/copy')).toEqual([1, 1])
 })
+
+/** A shard whose series `b` no longer counts for the limits. */
+function withRetiredSeries(spareBytes = 0) {
+  const parts = start(1)
+  const { shard } = parts
+  applyNext(shard, { names: ['b'], samples: [[0, windowMs]] }, 2)
+  const retired = shard.members()[1]
+  Object.assign(shard.limiter.usage, { isRetired: (series) => series === retired, isKept: (series) => series !== retired })
+  Object.defineProperty(shard.limiter, 'spareBytes', { value: spareBytes })
+  return parts
+}
+
+it.each([
+  ['in the background', false, 0, -5, []],
+  ['in the background while other shards have room', false, -5, 5, []],
+  ['at once if no shard has room', false, -5, 4, [1]],
+  ['at once in a replay', true, 0, 0, [1]],
+])('moves unused series to a block %s', async (_, isReplay, ownBytes, spareBytes, atOnce) => {
+  const { shard, cuts, runJobs, durable } = withRetiredSeries(ownBytes)
+  applyNext(shard, { released: [0] }, 2)
+  shard.limiter.unusedBytes = 100
+  cuts.removeUnused(shard, isReplay, [shard, { limiter: { spareBytes } }])
+  expect(durable()).toEqual(atOnce)
+  await runJobs()
+  expect([durable(), timesOf(shard), shard.retiring, shard.limiter.unusedBytes]).toEqual([[1], { a: [windowMs] }, null, 0])
+})
+
+it.each([
+  [null, [1, 1], 0],
+  ['broken', [], 1],
+])('writes the late samples of unused series too, with the failure %s', (failure, blocks, failures) => {
+  const { metrics, disk, shard, cuts, durable } = withRetiredSeries()
+  applyNext(shard, { samples: [[0, windowMs - 1]], lateMs: 1e8 }, 2)
+  applyNext(shard, { released: [0] }, 2)
+  shard.limiter.unusedBytes = 1e6
+  disk.failing = () => failure
+  cuts.removeUnused(shard, true, [shard])
+  disk.failing = null
+  expect([durable(), metrics.staleFailures, shard.limiter.unusedBytes >= 1e6]).toEqual([blocks, failures, failures > 0])
+})
+
+it.each([
+  ['a replayed cut of stale series', ({ cuts, shard }) => cuts.startStaleCut(shard, 1, true), [1]],
+  ['a live cut of stale series', ({ cuts, shard }) => cuts.startStaleCut(shard, 1, false), []],
+  ['a replayed removal', ({ cuts, shard }) => cuts.removeUnused(shard, true, [shard]), [1]],
+  ['shrinking', ({ cuts, shard }) => cuts.shrink(shard, Infinity, true), [1]],
+])('whether %s first finishes the running cut', (_, act, expected) => {
+  const parts = start(0, 2)
+  parts.cuts.startCut(parts.shard, () => {})
+  act(parts)
+  expect(parts.durable()).toEqual(expected)
+})
+
+it.each([
+  [true, false],
+  [false, true],
+])('with finished deletions: %s, a cut first finishes that of stale series: %s', (areFinished, expected) => {
+  const { shard, cuts, deletions } = withEndedSeries()
+  cuts.startStaleCut(shard, 2, false)
+  applyNext(shard, { names: ['a'], samples: [[0, 5 * windowMs]] }, 3)
+  deletions.retry = () => areFinished
+  cuts.startCut(shard, () => {})
+  expect(shard.retiring === null).toBe(expected)
+})
+
+it.each([
+  [true, 1],
+  [false, 2],
+])('with finished deletions: %s, two replays give a block of stale series %i names', async (areFinished, count) => {
+  const names = new Set()
+  for (const nowMs of [1, 2]) {
+    const { disk, clock, shard, cuts, deletions } = withEndedSeries()
+    await clock.advance(nowMs)
+    deletions.retry = () => areFinished
+    cuts.startStaleCut(shard, 2, true)
+    names.add(blockNames(disk, '/data')[0])
+  }
+  expect(names.size).toBe(count)
+})
+
+it('does not retry late samples at once, unless the shard was abandoned', () => {
+  const { disk, shard, cuts, metrics, durable } = start(1)
+  applyNext(shard, { samples: [[0, windowMs - 1]], lateMs: 1e8 })
+  Object.defineProperty(shard.limiter, 'lateBytesMax', { value: 1 })
+  for (disk.failing of [() => 'broken', null]) cuts.limitLateSamples(shard)
+  expect([durable(), metrics.compactionFailures]).toEqual([[], 1])
+  cuts.abandon(0)
+  cuts.limitLateSamples(shard)
+  expect(durable()).toEqual([1])
+})
+
+it.each([
+  ['duration', () => start(0, 2), ({ cuts, shard }) => cuts.finish(shard)],
+  ['staleDuration', withEndedSeries, ({ cuts, shard }) => cuts.startStaleCut(shard, 2, true)],
+])('reports its %s in seconds', (metric, make, cut) => {
+  const parts = make()
+  const observe = vi.spyOn(parts.metrics[metric], 'observe')
+  parts.clock.monotonicMs = () => 1_000 + 500 * blockNames(parts.disk, '/data').length
+  cut(parts)
+  expect(observe.mock.calls).toEqual([[0.5]])
+})

@@ -1,0 +1,104 @@
+// The exact limits on the alerts of a rule and on their texts.
+import { expect, it, vi } from 'vitest'
+import { AlertAdmission } from '../../../src/rules/alert-admission.ts'
+import { AlertMemory } from '../../../src/rules/alert-memory.ts'
+import { AlertTexts, compileTexts } from '../../../src/rules/alert-texts.ts'
+import { ruleSettings } from '../../../src/rules/environment.ts'
+import { limitProblems } from '../../../src/rules/rule-state.ts'
+import { vectorOf } from '../../support/rules.ts'
+
+it('a rule gets half of what is left to its tenant, which gets half of what the others leave', () => {
+  const memory = new AlertMemory(100e6)
+  const accounts = ['', 'a', 'a', 'b'].map((tenant) => memory.open(tenant))
+  const rooms = () => accounts.map((account) => account.roomBytes() / 1e6)
+  accounts[0].use(20e6)
+  for (const bytes of [4e6, 8e6]) accounts[1].use(bytes)
+  expect(rooms()).toEqual([46, 20, 16, 18])
+  accounts[1].close()
+  accounts[1].use(8e6)
+  expect(rooms()).toEqual([50, 20, 20, 20])
+})
+
+it("beyond a rule's room, each tenant has a hundredth, and all have a tenth", () => {
+  const admission = new AlertAdmission({ roomBytes: () => 1000, tenantOf: ([, tenant]) => tenant })
+  const admitted = Array.from('abcdefghijk', (tenant) => {
+    const { count } = admission
+    for (let i = 0; i < 300 && admission.fits(['team', tenant], 5); i++) admission.add(['team', tenant], 5)
+    return admission.count - count
+  })
+  expect(admitted).toEqual([200, ...Array(9).fill(2), 0])
+})
+
+it.each([
+  [{}, '', /^$/, false],
+  [{ shortenedTo: 9 }, '', /^annotations are shortened to 9 [^;]*$/, false],
+  [{ dropped: 1 }, '', /^1 new alerts are dropped[^;]*; hint$/, true],
+  [{}, 'refused', /^refused; hint$/, true],
+])('omissions %j and %j are described', (omissions, refused, message, isFailure) => {
+  expect(limitProblems({ alerting: { omissions, labelWarning: 'hint' } }, refused)).toEqual({
+    message: expect.stringMatching(message),
+    isFailure,
+  })
+})
+
+/** Templates may read four series. A query returns as many as it has characters. */
+function start(more = {}) {
+  const query = vi.fn(async (expr) => ({
+    ...vectorOf(...Array.from(expr, (a) => [{ a }, 1])),
+    ...(expr === '?' && { lacks: ['shard down'] }),
+  }))
+  const evaluation = {
+    ...ruleSettings([], 0),
+    timeMs: 0,
+    externalUrl: '',
+    pathPrefix: '',
+    query,
+    signal: { aborted: false },
+    monotonicMs: () => 0,
+    expanded() {},
+    ...more,
+  }
+  const texts = new AlertTexts('A', vectorOf([{}, 1], [{}, 2]), evaluation, 4 * 1024)
+  return { texts, query, expand: async (text, index = 0) => (await texts.expand(compileTexts('A', ['name', text]), index))[1] }
+}
+const counting = (...exprs) => exprs.map((expr) => `{{ query "${expr}" | len }}`).join('')
+
+it.each([
+  [counting('ab', 'cd'), /^22$/],
+  [counting('ab', 'cde'), /reads 5 series, and the memory limit allows 4/],
+  [counting('?'), /error executing template __alert_A: .*shard down/],
+  ['{{', /error parsing template __alert_A/],
+])('%s expands to %s', async (text, expected) => expect(await start().expand(text)).toMatch(expected))
+
+it('keeps the results of queries until they fill their memory', async () => {
+  const { expand, query } = start()
+  for (const expr of ['ab', 'c', 'ab', 'd', 'ab', 'd']) await expand(counting(expr))
+  expect(query.mock.calls.map(([expr]) => expr)).toEqual(['ab', 'c', 'd', 'ab'])
+})
+
+it('gives no error text to an alert of a cancelled group', async () => {
+  const { expand } = start({ signal: { aborted: true } })
+  expect(await expand('{{ $value }}')).toBe('1')
+  await expect(expand(counting('?'))).rejects.toMatchObject({ code: 'QUERY_CANCELED' })
+})
+
+it.each([
+  ['text', 0, 0],
+  ['text', 1, 1],
+  [counting('a'), 0, 1],
+])('%s of alert %i waits for %i pauses', async (text, index, expected) => {
+  let pauses = 0
+  await start({ pause: () => new Promise(setImmediate).then(() => pauses++) }).expand(text, index)
+  expect(pauses).toBe(expected)
+})
+
+it.each([
+  ['abc'.repeat(14), null],
+  ['abc'.repeat(15), 'abc'],
+  ['😀'.repeat(30), '😀'],
+])('shortens %s to 42 characters', (text, kept) => {
+  const { texts } = start()
+  expect([texts.shorten(text, 42), texts.hasShortened]).toEqual(
+    kept === null ? [text, false] : [`${kept}... [shortened to fit the memory limit]`, true],
+  )
+})

@@ -1,0 +1,474 @@
+// What a group reads, writes, sends and reports in each situation of its server.
+import { describe, expect, it, vi } from 'vitest'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { allFeatures } from '../../../src/promql/parse/parse.ts'
+import { AlertMemory } from '../../../src/rules/alert-memory.ts'
+import { ruleSettings } from '../../../src/rules/environment.ts'
+import { EvaluationPlaces } from '../../../src/rules/group-queries.ts'
+import { GroupState } from '../../../src/rules/group.ts'
+import { defaultRuleFlags } from '../../../src/rules/options.ts'
+import { addressesOf } from '../../../src/rules/records.ts'
+import { RuleMetrics } from '../../../src/rules/rule-metrics.ts'
+import { catchUpMs } from '../../../src/rules/warm-up.ts'
+import { loggerInto, metricValues } from '../../support/observed.ts'
+import { memoryRuleStore, RecordingAppender, vectorOf } from '../../support/rules.ts'
+
+const minute = 60_000
+const startMs = 1000 * minute
+const at = (minutes) => startMs + minutes * minute
+const [one, none] = [vectorOf([{ a: '1' }, 1]), vectorOf()]
+const partial = { ...none, lacks: ['shard down'] }
+const [unavailable, canceled, broken] = [
+  new PromhiveError('UNAVAILABLE', 'away'),
+  new PromhiveError('QUERY_CANCELED', 'canceled'),
+  new Error('broken'),
+]
+const alert = { kind: 'alert', name: 'A', expr: 'x', forMs: 0, keepFiringForMs: 0, labels: [], annotations: [] }
+const heartbeat = { ...alert, name: 'H', expr: 'vector(1)' }
+const record = { kind: 'record', name: 'r', expr: 'x', labels: [] }
+const lastSamples = (...times) => ({ ...vectorOf(...times.map(() => [{ __name__: 'r', a: '1' }, 1])), times })
+const unreadable = { ...lastSamples(), lacks: ['shard down'] }
+/** The series of an alert that has been active for half an hour at the start. */
+const forState = (lastMs) => ({ ...vectorOf([{ __name__: 'ALERTS_FOR_STATE', a: '1', alertname: 'A' }, at(-30) / 1000]), times: [lastMs] })
+const inHive = { isMoving: () => false }
+
+/** Queries give `rig.result` and selections `rig.selected`, or reject with them. Each takes `rig.readMs`. */
+function start(rules, { mayHaveRun = false, options = {}, ...overrides } = {}) {
+  const rig = { nowMs: startMs, stepMs: 0, readMs: 0, result: one, selected: lastSamples(), sent: [], lines: [] }
+  const registry = new MetricsRegistry()
+  const read = async (result) => {
+    rig.nowMs += rig.readMs
+    if (result instanceof Error) throw result
+    return result
+  }
+  const environment = {
+    query: vi.fn(() => read(rig.result)),
+    selectLast: vi.fn(() => read(rig.selected)),
+    store: memoryRuleStore(),
+    appender: new RecordingAppender(),
+    notify: vi.fn((_, alerts) => rig.sent.push(...alerts.map(({ state }) => state))),
+    nowMs: () => rig.nowMs + rig.stepMs,
+    monotonicMs: () => rig.nowMs - at(-1),
+    logger: loggerInto(rig.lines),
+    metrics: new RuleMetrics(registry),
+    flags: { ...defaultRuleFlags, resendDelayMs: 0 },
+    features: allFeatures,
+    settings: ruleSettings([], 0),
+    places: new EvaluationPlaces(1),
+    ...overrides,
+  }
+  const open = (more = {}, hasRun = false) => {
+    const group = { name: 'g', file: 'f', queryOffsetMs: null, limit: 0, labels: [], rules, ...options, ...more }
+    environment.store?.records.configure(addressesOf(group, group.name))
+    return new GroupState(group, minute, hasRun, environment)
+  }
+  const { query, selectLast, store, appender, notify } = environment
+  return Object.assign(rig, {
+    environment,
+    query,
+    selectLast,
+    store,
+    appender,
+    notify,
+    open,
+    group: open({}, mayHaveRun),
+    rule: () => rig.group.status().rules[0],
+    metrics: () => metricValues(registry, 'prometheus_'),
+    /** Evaluates one slot for each result. */
+    async evaluate(...results) {
+      for (rig.result of results) await rig.group.evaluate((rig.nowMs += minute) + rig.stepMs)
+    },
+    reload(more) {
+      const before = rig.group
+      rig.group = open(more)
+      rig.group.replace(before)
+    },
+  })
+}
+
+describe('reports', () => {
+  it('has the counts and durations of Prometheus, and keeps its times over a reload', async () => {
+    const rig = start([record, { ...alert, annotations: ['good', '{{ $value }}', 'bad', '{{ humanize "x" }}'] }])
+    rig.readMs = 250
+    await rig.evaluate(one)
+    rig.group.missed(2)
+    expect(await rig.metrics()).toMatchObject({
+      'rule_evaluations_total f;g': 2,
+      'rule_evaluation_failures_total f;g': 0,
+      'rule_group_iterations_total f;g': 3,
+      'rule_group_iterations_missed_total f;g': 2,
+      'rule_group_interval_seconds f;g': 60,
+      'rule_group_rules f;g': 2,
+      'rule_group_last_evaluation_samples f;g': 3,
+      'rule_group_last_evaluation_timestamp_seconds f;g': at(1) / 1000,
+      'rule_group_last_duration_seconds f;g': 0.5,
+      'rule_group_last_rule_duration_sum_seconds f;g': 0.5,
+      rule_evaluation_duration_seconds_sum: 0.5,
+      rule_evaluation_duration_histogram_seconds_sum: 0.5,
+      rule_group_duration_seconds_sum: 0.5,
+      rule_group_duration_histogram_seconds_sum: 0.5,
+      template_text_expansions_total: 2,
+      template_text_expansion_failures_total: 1,
+    })
+    expect(rig.lines).toMatchObject([{ alert: 'A' }])
+    const times = { evaluationMs: 250, lastEvaluationMs: at(1) }
+    expect(rig.rule()).toStrictEqual({ kind: 'recording', name: 'r', query: 'x', labels: [], health: 'ok', lastError: '', ...times })
+    rig.reload({ rules: [] })
+    expect(rig.group.status()).toStrictEqual({ name: 'g', file: 'f', intervalMs: minute, limit: 0, ...times, evaluationMs: 500, rules: [] })
+  })
+
+  it('shows its owner, but not among the labels of its rules', () => {
+    const options = { owner: ['team', 'a'], saved: { namespace: 'n' } }
+    expect(start([alert], { options }).group.status()).toMatchObject({ ...options, rules: [{ labels: [], state: 'unknown' }] })
+  })
+
+  it.each([
+    [record, broken, 'broken', 1],
+    [record, canceled, 'canceled', 0],
+    [record, unavailable, 'away', 1],
+    [record, partial, 'nothing is written: shard down', 1],
+    [alert, broken, 'broken', 1],
+    [alert, canceled, 'canceled', 0],
+    [alert, unavailable, 'alerts stay as they are: away', 1],
+    [alert, partial, 'alerts stay as they are: shard down', 1],
+  ])('shows failure %# until the rule succeeds', async (rule, result, lastError, warnings) => {
+    const rig = start([rule])
+    await rig.evaluate(result)
+    expect(rig.rule()).toMatchObject({ health: 'err', lastError })
+    await rig.evaluate(one)
+    expect(rig.rule()).toMatchObject({ health: 'ok', lastError: '' })
+    expect(rig.lines).toMatchObject(Array(warnings).fill({ err: lastError, time: at(1) / 1000 }))
+    expect(await rig.metrics()).toMatchObject({ 'rule_evaluation_failures_total f;g': 1 })
+  })
+
+  it('does not count samples that cannot be written', async () => {
+    const rig = start([record])
+    rig.appender.failure = broken
+    await rig.evaluate(one)
+    expect(await rig.metrics()).toMatchObject({ 'rule_group_last_evaluation_samples f;g': 0, 'rule_evaluation_failures_total f;g': 1 })
+  })
+
+  it.each([
+    [false, 'err', 1],
+    [true, 'ok', 0],
+  ])('with refused samples, and moving: %s, a rule is %s', async (isMoving, health, warnings) => {
+    const rig = start([record], { isMoving: () => isMoving })
+    rig.appender.refusal = 'duplicate'
+    await rig.evaluate(one)
+    expect([rig.rule().health, rig.lines.length]).toEqual([health, warnings])
+  })
+
+  it.each([
+    [true, one, [[null]]],
+    [true, broken, [['broken']]],
+    [false, one, []],
+  ])('traces a rule if tracing is on: %s', async (isOn, result, ends) => {
+    const span = { end: vi.fn() }
+    const rig = start([record], { tracer: { isOn, begin: () => span } })
+    await rig.evaluate(result)
+    expect(span.end.mock.calls).toEqual(ends)
+    expect(rig.query.mock.calls[0][3]).toStrictEqual({ ruleGroup: { file: 'f', name: 'g' }, ...(isOn && { span }) })
+  })
+
+  it.each([
+    [{ ...one, cost: 8100 }, 2],
+    [broken, 0.5],
+    [unavailable, 0],
+  ])('has a cost once each rule has one or is broken: %#', async (second, cost) => {
+    const rig = start([record, { ...record, name: 's' }])
+    rig.query.mockResolvedValueOnce({ ...one, cost: 900 })
+    await rig.evaluate(second)
+    expect(rig.group.cost).toBe(cost)
+  })
+})
+
+describe('alerts', () => {
+  it('numbers rules with the same name and labels, and sends only what is durable', async () => {
+    const tasks = []
+    const rig = start([alert, alert, alert], { store: { ...memoryRuleStore(), whenDurable: (task) => tasks.push(task) } })
+    await rig.evaluate(none, one)
+    expect(rig.sent).toEqual([])
+    for (const task of tasks) task()
+    expect(rig.notify.mock.calls.map((call) => call[2])).toEqual([0, 1, 2].map((i) => `f;g;["A",[],${i}]`))
+  })
+
+  it('has recorded an alert by the time it is sent', async () => {
+    const rig = start([alert])
+    const next = rig.open()
+    rig.notify.mockImplementation(() => next.load())
+    await rig.evaluate(one)
+    expect(next.status().rules[0].state).toBe('firing')
+  })
+
+  it('needs no store', async () => {
+    const rig = start([alert], { store: undefined })
+    await rig.evaluate(one, none)
+    expect([rig.sent, rig.rule().state, rig.rule().alerts]).toEqual([['firing', 'inactive'], 'inactive', []])
+  })
+
+  it.each([
+    ['a healthy rule', alert, [one], ['firing']],
+    ['a rule without samples', alert, [one, partial], ['firing']],
+    ['a broken rule', alert, [one, broken], []],
+    ['a repaired rule', alert, [broken, one], ['firing']],
+    ['a heartbeat', heartbeat, [one], ['firing']],
+    ['a heartbeat without samples', heartbeat, [one, partial], []],
+  ])('while evaluations are late, repeats or drops the alerts of %s', async (_, rule, results, sent) => {
+    const rig = start([rule, record])
+    await rig.evaluate(...results)
+    rig.sent = []
+    rig.nowMs += 3.5 * minute
+    rig.group.sendExpiring()
+    rig.group.stop()
+    rig.nowMs += 3.5 * minute
+    rig.group.sendExpiring()
+    expect(rig.sent).toEqual(sent)
+  })
+
+  it.each([
+    [heartbeat, inHive, lastSamples(), 'firing', 2],
+    [heartbeat, inHive, unreadable, 'inactive', 2],
+    [heartbeat, inHive, unavailable, 'inactive', 2],
+    [heartbeat, {}, unreadable, 'firing', 0],
+    [alert, inHive, unreadable, 'firing', 0],
+  ])('only heartbeats of a hive need all shards, which are asked once per slot: %#', async (rule, environment, selected, state, reads) => {
+    const rig = Object.assign(start([rule, rule], environment), { selected })
+    await rig.evaluate(one, one)
+    expect([rig.rule().state, rig.selectLast.mock.calls.length]).toEqual([state, reads])
+  })
+
+  it('only records while the clock is wrong', async () => {
+    const rig = start([alert, record], { store: { ...memoryRuleStore(), clockProblem: () => 'wrong clock' } })
+    await rig.evaluate(one)
+    expect([rig.rule().lastError, rig.appender.take()]).toEqual(['alerts stay as they are: wrong clock', [`${at(1)} r{a="1"} 1`]])
+  })
+
+  it.each([
+    [9_999, 0],
+    [10_000, 1],
+    [-10_000, 1],
+    [60 * minute, 1],
+  ])('a clock step of %i ms does not affect `for`', async (stepMs, warnings) => {
+    const rig = start([{ ...alert, forMs: 2 * minute }])
+    await rig.evaluate(one)
+    rig.reload()
+    rig.stepMs = stepMs
+    await rig.evaluate(one)
+    expect(rig.sent).toEqual([])
+    await rig.evaluate(one)
+    expect([rig.sent, rig.lines.length]).toEqual([['firing'], warnings])
+  })
+
+  it('keeps its alerts and their series while it is paused, and runs no query', async () => {
+    let pausedUntilMs = 0
+    const rig = start([alert, record], { pausedUntilMs: () => pausedUntilMs, options: { queryOffsetMs: 7 } })
+    await rig.evaluate(one)
+    rig.appender.take()
+    pausedUntilMs = at(9)
+    await rig.evaluate(none)
+    expect(rig.appender.take().map((line) => line.split('{')[0])).toEqual([`${at(2) - 7} ALERTS`, `${at(2) - 7} ALERTS_FOR_STATE`])
+    rig.appender.failure = broken
+    await rig.evaluate(none)
+    rig.group.stop()
+    await rig.evaluate(none)
+    expect(rig).toMatchObject({ sent: ['firing', 'firing', 'firing'], lines: [{ err: 'broken' }] })
+    expect([rig.query.mock.calls.length, rig.group.status().pausedUntilMs]).toEqual([2, at(9)])
+  })
+
+  it.each([
+    [0, 0],
+    [1, 2],
+  ])('the slot of minute %i does not undo that of minute 1, and writes %i samples', async (slot, samples) => {
+    const rig = start([alert])
+    await rig.evaluate(one)
+    rig.appender.take()
+    rig.result = none
+    await rig.group.evaluate(at(slot))
+    expect([rig.rule().state, rig.rule().health, rig.appender.take().length]).toEqual(['firing', 'ok', samples])
+  })
+
+  it.each([
+    [at(2), 1, []],
+    [at(2), 0, ['firing']],
+    [at(1), 1, ['firing']],
+  ])('skips only slots within a downtime: %#', async (resumedMs, downShare, sent) => {
+    const rig = start([alert])
+    rig.store.resumedMs = resumedMs
+    rig.store.uptime.downMs = (fromMs, toMs) => downShare * (toMs - fromMs)
+    await rig.evaluate(one)
+    expect(rig.sent).toEqual(sent)
+  })
+
+  it('returns the memory of its alerts when it is closed', async () => {
+    const alertMemory = new AlertMemory(2e9)
+    const rig = start([alert], { alertMemory })
+    await rig.evaluate(one)
+    expect(alertMemory.open().roomBytes()).toBeLessThan(1e9)
+    rig.group.close()
+    expect(alertMemory.open().roomBytes()).toBe(1e9)
+  })
+})
+
+describe('alerts of an earlier program', () => {
+  it.each([
+    ['no series', lastSamples(), 1, 0],
+    ['an incomplete result', unreadable, 2, 0],
+    ['an unavailable storage', unavailable, 2, 0],
+    ['a canceled query', canceled, 2, 0],
+    ['another error', new PromhiveError('INTERNAL', 'bug'), 1, 1],
+  ])('after %s, the search ends or goes on, also after a reload', async (_, selected, searches, errors) => {
+    for (const reloads of [false, true]) {
+      const rig = Object.assign(start([alert, record], { mayHaveRun: true }), { selected, readMs: 250 })
+      rig.store.noteEarlierWork = vi.fn()
+      await rig.evaluate(none)
+      if (reloads) rig.reload()
+      await rig.evaluate(none)
+      expect([rig.selectLast.mock.calls.length, rig.lines.length, rig.store.noteEarlierWork.mock.calls]).toEqual([searches, errors, []])
+      expect(await rig.metrics()).toMatchObject({ 'rule_group_last_restore_duration_seconds f;g': 0.25 })
+    }
+  })
+
+  it.each([
+    [null, at(1)],
+    [[at(1), at(9)], at(1)],
+    [[at(2), at(9)], at(1)],
+    [[at(1.5), at(1.5)], at(1)],
+    [[at(1.5), at(9)], at(-30)],
+  ])('they replace a record only if they were written in an unrecorded time after it: %j', async (unrecorded, activeAtMs) => {
+    const rig = start([alert])
+    await rig.evaluate(one)
+    Object.assign(rig.store, { unrecorded: () => unrecorded, noteEarlierWork: vi.fn() })
+    Object.assign(rig, { selected: forState(at(1.75)), group: rig.open({}, true) })
+    await rig.evaluate(one)
+    expect(rig.rule().alerts).toMatchObject([{ activeAtMs }])
+    expect(rig.store.noteEarlierWork.mock.calls).toEqual(activeAtMs === at(1) ? [] : [[at(1.75)]])
+  })
+
+  it.each([lastSamples(), unavailable])('a record stays without proof of later work: %#', async (selected) => {
+    const rig = start([alert])
+    await rig.evaluate(one)
+    rig.store.unrecorded = () => [at(1.5), at(9)]
+    Object.assign(rig, { selected, group: rig.open({}, true) })
+    await rig.evaluate(one)
+    expect(rig.rule().alerts).toMatchObject([{ activeAtMs: at(1) }])
+    expect(rig.selectLast.mock.calls.map((call) => call.slice(1, 3))).toEqual([[at(1.5), at(2)]])
+  })
+})
+
+describe('warm-ups', () => {
+  const warmUp = (untilMs, downMs = at(-2) + 1) => ({ downtime: { startMs: downMs, endMs: at(-1) }, lengthMs: minute, untilMs })
+
+  it.each([
+    [alert, null, [one], undefined],
+    [alert, warmUp(at(3)), [one], at(3) + 7],
+    [alert, warmUp(Infinity), [one], at(2) + 7],
+    [alert, warmUp(at(3)), [broken], undefined],
+    [record, warmUp(at(3)), [one], undefined],
+    [alert, null, [partial, one], at(3)],
+    [alert, null, [partial, one, one], undefined],
+  ])('shows until when alerts cannot end: %#', async (rule, current, results, untilMs) => {
+    const rig = start([rule], { warmUpAt: () => current, options: { queryOffsetMs: 7 } })
+    await rig.evaluate(...results)
+    expect(rig.group.status().warmUpUntilMs).toBe(untilMs)
+  })
+
+  it.each([
+    ['its last slot has no samples', {}, true],
+    ['its samples cannot be read', { selected: unavailable }, true],
+    ['its next slot is at the end of the warm-up', { slotMs: at(-1) + catchUpMs }, true],
+    ['its next slot is earlier', { slotMs: at(-1) + catchUpMs - 1 }, false],
+    ['its last slot has samples', { selected: lastSamples(at(-0.5)) }, false],
+    ['the downtime took a whole interval', { selected: lastSamples(at(-0.5)), current: warmUp(startMs + catchUpMs, at(-2)) }, true],
+    ['its last slot saw new scrapes', { slotMs: startMs }, false],
+    ['its last slot was before the downtime', { current: warmUp(startMs + catchUpMs, at(-0.5)) }, false],
+    ['scrapes are still to come', { current: warmUp(startMs + catchUpMs + 1) }, false],
+    ['there is no warm-up', { current: null }, false],
+    ['it records nothing', { rules: [alert] }, false],
+  ])('decides once about an extra evaluation if %s', async (_, given, expected) => {
+    const { rules = [alert, record], current = warmUp(startMs + catchUpMs), slotMs = at(-0.5), selected = lastSamples() } = given
+    const rig = start(rules, { warmUpAt: (timeMs) => (timeMs === startMs ? current : null), options: { queryOffsetMs: 7 } })
+    Object.assign(rig, { selected, nowMs: startMs + 7 })
+    expect([await rig.group.hasMissed(slotMs + 7), await rig.group.hasMissed(slotMs + 7)]).toEqual([expected, false])
+  })
+})
+
+describe('takeovers and reloads', () => {
+  it('waits for the records of other nodes', async () => {
+    const current = Promise.withResolvers()
+    const rig = start([alert], { store: { ...memoryRuleStore(), whenCurrent: () => current.promise } })
+    const evaluation = rig.evaluate(one)
+    await new Promise(setImmediate)
+    expect(rig.sent).toEqual([])
+    current.resolve()
+    await evaluation
+    expect(rig.sent).toEqual(['firing'])
+  })
+
+  it.each([
+    [29_999, one, true],
+    [30_000, one, false],
+    [30_000, broken, false],
+    [30_000, unavailable, true],
+  ])('may catch up unless it is slow: %#', async (readMs, result, expected) => {
+    const rig = Object.assign(start([record]), { readMs })
+    await rig.evaluate(result)
+    expect(rig.group.canCatchUp).toBe(expected)
+  })
+
+  it.each([
+    [lastSamples(), null],
+    [lastSamples(300, 100, 200), 107],
+    [{ ...unreadable, ...lastSamples(100) }, 107],
+    [unreadable, 'UNAVAILABLE'],
+  ])('finds the last slot that all recorded series have: %#', async (selected, expected) => {
+    const rig = Object.assign(start([alert, record], { options: { queryOffsetMs: 7 } }), { selected })
+    expect(await rig.group.lastSlot(at(-1)).catch(({ code }) => code)).toBe(expected)
+    expect(rig.group.canCatchUp).toBe(expected === 'UNAVAILABLE')
+    expect(rig.selectLast.mock.calls.map((call) => call.slice(1, 3))).toEqual([[at(-2) - 7, at(1)]])
+  })
+
+  it("ends the previous owner's series once, as soon as they can be read", async () => {
+    const rig = start([record])
+    await rig.evaluate(one)
+    rig.group = rig.open()
+    for (rig.selected of [unavailable, unreadable, lastSamples(at(1)), lastSamples(at(1))]) await rig.evaluate(none)
+    expect([rig.appender.take(), rig.lines]).toEqual([[`${at(1)} r{a="1"} 1`, `${at(2)} r{a="1"} stale`], []])
+  })
+
+  it('ends the series of a removed rule once, as soon as that can be written', async () => {
+    const rig = start([record], { options: { queryOffsetMs: 7 } })
+    await rig.evaluate(one)
+    rig.reload({ rules: [] })
+    rig.appender.failure = broken
+    await rig.evaluate(none)
+    rig.appender.failure = null
+    rig.reload({ rules: [] })
+    await rig.evaluate(none, none)
+    expect(rig.appender.take()).toEqual([`${at(1) - 7} r{a="1"} 1`, `${at(3) - 7} r{a="1"} stale`])
+    expect(rig.lines).toMatchObject([{ err: 'broken' }])
+  })
+
+  it.each([
+    ['removed', [], [`${at(2)} r{a="1"} stale`]],
+    ['moved to another group', [record], []],
+  ])('releases the series of a rule that was %s', async (_, rules, written) => {
+    const rig = start([record])
+    await rig.evaluate(one)
+    rig.appender.take()
+    rig.open({ name: 'other', rules })
+    await rig.group.writeStaleForAll(at(2))
+    expect([rig.appender.take(), rig.appender.open_.size]).toEqual([written, 0])
+  })
+
+  it.each([
+    ['stop', false],
+    ['cancel', true],
+  ])('starts no rule after %s', async (method, isAborted) => {
+    const rig = start([record, alert])
+    rig.query.mockImplementation(async () => (rig.group[method](), one))
+    await rig.evaluate(one)
+    expect(rig.query.mock.calls.map((call) => call[2].aborted)).toEqual([isAborted])
+    expect(await rig.metrics()).toMatchObject({ 'rule_group_last_evaluation_samples f;g': 0 })
+  })
+})

@@ -1,0 +1,111 @@
+// When selectors are checked, and for which rules their findings count. test/sim/empty-selectors.test.ts tests the diagnoses.
+import { afterEach, expect, it, vi } from 'vitest'
+import { SelectorChecks } from '../../../actors/rule-group/selector-checks.ts'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { allFeatures } from '../../../src/promql/parse/parse.ts'
+import { vanishedMetricsName } from '../../../src/rules/selectors/needs.ts'
+import { SelectorWatch } from '../../../src/rules/selectors/selector-watch.ts'
+import { loggerInto, metricValues } from '../../support/observed.ts'
+
+const groupOf = (exprs, { name = 'r', owner } = {}) => ({
+  name: 'g',
+  file: 'f',
+  owner,
+  rules: exprs.map((expr) => ({ kind: 'record', name, expr })),
+})
+const vanished = { selector: 'm', vanished: { metric: 'm' } }
+
+afterEach(() => void vi.restoreAllMocks())
+
+/** By default, the first round is at 12 s, rounds are 1 s apart, and a selector is checked once in 15 s. */
+function start(group, { others = [], intervalMs = 100, readsRemote = false, diagnoses = false } = {}) {
+  const [clock, metrics, lines] = [simulatedClock(0), new MetricsRegistry(), []]
+  const finding = vi.spyOn(SelectorWatch.prototype, 'finding').mockReturnValue(null)
+  const check = vi.spyOn(SelectorWatch.prototype, 'check').mockImplementation(async function (_, nowMs, periodMs) {
+    this.dueMs = nowMs + periodMs
+    return diagnoses
+  })
+  const checks = new SelectorChecks({
+    reads: () => ({}),
+    readsRemote: () => readsRemote,
+    lookbackMs: 300,
+    features: allFeatures,
+    clock,
+    metrics,
+    logger: loggerInto(lines),
+  })
+  const configure = (...own) => checks.configure({ groups: [...own, ...others], intervalMs, queryOffsetMs: 20 }, own)
+  configure(group)
+  checks.start()
+  return { checks, clock, check, finding, lines, configure, published: () => metricValues(metrics, vanishedMetricsName) }
+}
+
+it.each([
+  [100, 12_000, 15_000],
+  [5_000, 30_000, 150_000],
+  [60_000, 130_000, 900_000],
+])('with an interval of %i ms, checks after %i and then every %i', async (intervalMs, firstMs, periodMs) => {
+  const { clock, check, configure } = start(groupOf(['m']), { intervalMs })
+  await clock.advance(firstMs)
+  configure(groupOf(['m > 1']))
+  await clock.advance(periodMs)
+  const roundMs = periodMs / 15
+  expect(check.mock.calls.map(([, nowMs]) => nowMs)).toEqual([firstMs, firstMs + periodMs - (firstMs % roundMs)])
+})
+
+it.each([
+  [true, 100],
+  [false, 101],
+])('limits only the diagnoses of a round: %s', async (diagnoses, count) => {
+  const { clock, check } = start(groupOf(Array.from({ length: 101 }, (_, i) => `m${i}`)), { diagnoses })
+  await clock.advance(12_000)
+  expect(check).toHaveBeenCalledTimes(count)
+})
+
+it.each([
+  [new Error('bug'), false, ['warn', 'warn']],
+  [new PromhiveError('UNAVAILABLE', 'away'), false, ['debug', 'debug']],
+  [new Error('aborted'), true, ['debug']],
+])('goes on after %s, unless it is stopped', async (error, stops, levels) => {
+  const { checks, clock, check, lines } = start(groupOf(['m', 'n']))
+  check.mockImplementation(async () => {
+    if (stops) checks.stop()
+    throw error
+  })
+  await clock.advance(12_000)
+  expect([lines.map(({ level }) => level), clock.pending]).toEqual([levels, stops ? 0 : 1])
+})
+
+it.each([
+  ['', 'a', 'm', true],
+  ['a', '', 'm', true],
+  ['a', 'a', 'm', true],
+  ['a', 'b', 'm', false],
+  ['', '', 'other', false],
+])('for tenant %j, a rule of %j named %s records its metric: %s', async (reader, writer, name, isRecorded) => {
+  const ownerOf = (team) => (team === '' ? undefined : ['team', team])
+  const { clock, finding } = start(groupOf(['rate(m[4s])'], { owner: ownerOf(reader) }), {
+    others: [groupOf(['x'], { name, owner: ownerOf(writer) })],
+  })
+  await clock.advance(12_000)
+  expect(finding.mock.calls).toEqual([[12_000 - 4_000 - 300 - 20, isRecorded]])
+})
+
+it.each([
+  [vanished, true, 1, 1],
+  [{ selector: 'm' }, true, 0, 0],
+  [{ selector: 'm' }, false, 1, 0],
+])('marks and publishes %j, with remote reads: %s', async (found, readsRemote, marks, series) => {
+  const group = groupOf(['m + m'])
+  const { checks, clock, finding, configure, published, lines } = start(group, { readsRemote })
+  await clock.advance(12_000)
+  finding.mockReturnValue(found)
+  await clock.advance(15_000)
+  expect(checks.marked(group, group).rules[0].emptySelectors).toEqual(marks === 0 ? undefined : [found])
+  expect(await published()).toEqual(series === 0 ? {} : { ' f;g r m': 1 })
+  configure()
+  await clock.advance(1_000)
+  expect([await published(), checks.marked(group, group), lines]).toEqual([{}, group, []])
+})
