@@ -285,7 +285,8 @@ hive:
   name: promhive
   # Number of nodes with a copy of each sample.
   copies: 2
-  # Whether the copies go to different zones, which should then have equally many nodes. Default: true, except in upgrades of a hive without it.
+  # Whether the copies go to different zones, which should then have equally many nodes. Default: true for a new hive,
+  # and unchanged by an upgrade. Tools that only render the chart, such as Argo CD, cannot tell these apart and get false.
   zoneAware: null
   nats:
     # Addresses of existing servers, separated by commas. Empty: the chart starts some.

@@ -4304,10 +4304,6 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - name: PROMHIVE_POD_ZONE
-              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
-            - name: PROMHIVE_KUBERNETES_NODE
-              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
           ports:
             - { name: http, containerPort: 9090 }
           # recovering a large head takes a while, and the server says that it lives meanwhile

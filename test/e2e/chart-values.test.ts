@@ -166,8 +166,8 @@ describe.skipIf(helmMissing)("the user's flags", () => {
 describe.skipIf(helmMissing)('zones', { timeout: 120_000 }, () => {
   const upgrade = { flags: ['--is-upgrade'] }
   it.each([
-    ['a new hive', null, {}, true],
-    ['a new hive that declines', false, {}, false],
+    ['rendering without a cluster, which may be an upgrade', null, {}, false],
+    ['rendering that asks for them', true, {}, true],
     ['an upgrade', null, upgrade, false],
     ['an upgrade that asks for them', true, upgrade, true],
   ])('%s', (_, zoneAware, options, isPassed) => {
@@ -178,6 +178,14 @@ describe.skipIf(helmMissing)('zones', { timeout: 120_000 }, () => {
       const labelSelector = named(objects, 'StatefulSet', name).spec.selector
       expect(podOf(objects, name).topologySpreadConstraints).toMatchObject([{ whenUnsatisfiable: 'ScheduleAnyway', labelSelector }])
     }
+  })
+
+  it.each([
+    [null, 'true'],
+    [false, ''],
+  ])('an installation with zoneAware: %s', async (zoneAware, expected) => {
+    const values = mergeValues(hive, { hive: { zoneAware } })
+    expect(await includeWithCluster('promhive.isZoneAware', values, join(directory.path, `zones-${zoneAware}`))).toBe(expected)
   })
 
   it.each([

@@ -209,7 +209,10 @@ and a node that is alone in one of two zones would get a copy of every shard.
 {{- if kindIs "bool" .Values.hive.zoneAware -}}
 {{- ternary "true" "" .Values.hive.zoneAware -}}
 {{- else if not .Release.IsUpgrade -}}
+{{- /* Argo CD and `helm template` call every upgrade an installation. Without a cluster, lookup does not even return an empty list */ -}}
+{{- if lookup "v1" "ConfigMap" .Release.Namespace "" -}}
 true
+{{- end -}}
 {{- else -}}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "promhive.fullname" .) -}}
 {{- $spec := toJson $installed.spec -}}
