@@ -53,7 +53,8 @@ async function hive(before) {
   // While a shard's leader changes, a later ack can overtake the one that reports a refused sample
   await world.clock.advance(90_000)
   const { storage, membership } = world.node('a')
-  return { world, storage, writer: world.node('b').storage, hive: { membership, bus: membership.bus }, before }
+  const member = { membership, bus: membership.bus, holders: storage.holders, metrics: new MetricsRegistry() }
+  return { world, storage, writer: world.node('b').storage, hive: member, before }
 }
 
 const systems = {
@@ -102,7 +103,7 @@ async function outcomeOf(system, seed, isSequential, { syncMs = 0, hasConflicts 
   const log = ({ query, startMs, error, samples, origin }) =>
     seen.log.push(JSON.stringify([query, startMs, error, samples, origin.ruleGroup]))
   const queries = new QueryService({
-    workers: storage.workers, queryable, isolation: isolationSource(storage.appender.hidden, clock, hive, storage.holders),
+    workers: storage.workers, queryable, isolation: isolationSource(storage.appender.hidden, clock, hive),
     clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: allFeatures, log: { isOn: true, write: log },
     active: { insert: () => 0, remove: () => {} }, timeoutMs: 60_000, concurrencyMax: 1, samplesMax: hasConflicts && rng.chance(0.4) ? 110 : 1e6,
     lookbackMs: 300_000, evaluationIntervalMs: () => intervalMs, costLimits: () => null,
