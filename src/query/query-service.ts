@@ -51,8 +51,8 @@ export type QueryServiceOptions = Readonly<{
   workers: StorageWorkers
   /** All sources of samples. */
   queryable: Queryable
-  /** The appends that a query that begins now must not see. Default: none. */
-  isolation?: (isRule?: boolean) => Promise<Visibility>
+  /** The appends that a query that begins now must not see. Only a rule passes its timestamp. Default: none. */
+  isolation?: (ruleTimeMs?: number) => Promise<Visibility>
   clock: Clock
   logger: Logger
   metrics: MetricsRegistry
@@ -465,7 +465,7 @@ export class QueryService {
     const read = new Read(signal, span)
     const coordinator = this.#turn++ % workers.count
     const pushdownFromMs = await queryable.pushdownFromMs(request)
-    const isolating = this.#options.isolation?.(signal.rank.priority === priorities.rule)
+    const isolating = this.#options.isolation?.(signal.rank.priority === priorities.rule ? request.startMs : undefined)
     let stage = await workers.request(coordinator, operations.queryStart, { ...request, pushdownFromMs }, signal)
     let id: number | null = null
     let canBatch = true

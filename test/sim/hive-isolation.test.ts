@@ -79,3 +79,20 @@ it('rules wait only once for a node that stands still', { timeout: 120_000 }, as
   expect(durations[0]).toBeLessThan(3_000)
   expect(Math.max(...durations.slice(1))).toBeLessThan(500)
 })
+
+it.each([400, 1_000])('the rules of a group wait only once for a node that is %i ms away', { timeout: 120_000 }, async (distanceMs) => {
+  const world = await scrapingHive()
+  world.network.faults.latencyMs = [1, 5]
+  world.machine('c').distanceMs = distanceMs
+  await world.clock.advance(30_000)
+  const newest = []
+  for (let evaluation = 0; evaluation < 2; evaluation++) {
+    const timeMs = Math.floor(world.clock.nowMs())
+    const rule = async (query) => [...(await world.run(world.node('a').roles.queries.ruleQuery(query, timeMs, new Cancel()))).values]
+    for (let i = 0; i < 30; i++) expect(await rule('count_values by (node) ("value", scraped)')).toEqual([series, series, series])
+    newest.push(...(await rule('max(scraped{node="c"})')))
+    expect(world.clock.nowMs() - timeMs).toBeLessThan(4_000)
+    await world.clock.advance(3_000)
+  }
+  expect(newest[1]).toBeGreaterThan(newest[0])
+})

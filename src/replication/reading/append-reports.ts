@@ -25,10 +25,14 @@ const clientWaitMs = 500
 const retryWaitMs = 250
 /** For how long NATS is not used for a node after a failure, and for how long clients skip a node that has kept one waiting. */
 const skipMs = 3_000
+/** How long a late report is reused. Replicas must still be able to hide what was appended since (`hiveHiddenMsMax`). */
+const reuseMs = 5_000
 
 export class AppendReports {
   readonly #node: NodeId
   readonly #deps: AppendReportsDependencies
+  /** Reports that have kept a rule waiting, by the rule's timestamp. */
+  readonly #late = new Map<number, HiddenAppends>()
   #busFromMs = -Infinity
   #clientsFromMs = -Infinity
   #state: 'responsive' | 'unresponsive' | 'retrying' = 'responsive'
@@ -38,9 +42,21 @@ export class AppendReports {
     this.#deps = deps
   }
 
-  /** Returns null if the node does not respond in time. */
-  async forRule(): Promise<AppendReport | null> {
-    return (await this.#byBus()) ?? this.#byHttp(retryWaitMs)
+  /**
+   * Returns null if the node does not respond in time. The rules of a group run one after another, so their waits would add up. They share
+   * a late report instead, which hides nothing that was finished when their evaluation began.
+   */
+  async forRule(timeMs: number): Promise<AppendReport | null> {
+    const { clock } = this.#deps
+    const startMs = clock.monotonicMs()
+    const quick = this.#late.get(timeMs) ?? (await this.#byBus())
+    if (quick !== null) return quick
+    const report = await this.#byHttp(retryWaitMs)
+    if (report !== null && clock.monotonicMs() - startMs > retryWaitMs) {
+      this.#late.set(timeMs, report)
+      clock.after(reuseMs, () => this.#late.delete(timeMs))
+    }
+    return report
   }
 
   /** Like `forRule`, with a shorter wait. Skips a slow node, which has handed over its scrapes and rules. */

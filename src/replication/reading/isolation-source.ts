@@ -17,7 +17,7 @@ import { AppendReports } from './append-reports.ts'
 type Hive = Readonly<{ bus: Bus; membership: Membership; holders: SeriesHolders; metrics: MetricsRegistry }>
 
 /** Serves the other nodes until the bus is closed. The returned function never rejects. @param hive null for a lone node. */
-export function isolationSource(own: () => HiddenAppends, clock: Clock, hive: Hive | null): (isRule?: boolean) => Promise<Visibility> {
+export function isolationSource(own: () => HiddenAppends, clock: Clock, hive: Hive | null): (ruleTimeMs?: number) => Promise<Visibility> {
   if (hive === null) return async () => ({ isolation: [own()] })
   const { bus, membership, holders, metrics } = hive
   const report = (): AppendReport => ({ ...own(), progress: holders.progress?.() })
@@ -32,7 +32,8 @@ export function isolationSource(own: () => HiddenAppends, clock: Clock, hive: Hi
   )
   const deps = { bus, membership, clock, requestByHttp: holders.appendsOf!.bind(holders) }
   const peers: AppendReports[] = []
-  return async (isRule = false) => {
+  return async (ruleTimeMs) => {
+    const isRule = ruleTimeMs !== undefined
     const { table } = membership
     // Older nodes ignore isolation, so disable it until all are upgraded
     if (!allRead(table, recordFormats.isolation)) return { isolation: [] }
@@ -40,7 +41,7 @@ export function isolationSource(own: () => HiddenAppends, clock: Clock, hive: Hi
     const requests = table.nodes.map(async ({ number, state }) => {
       if (number === membership.number || (state === 'left' && !membership.isAlive(number))) return [number, null] as const
       const peer = (peers[number] ??= new AppendReports(number, deps))
-      return [number, await (isRule ? peer.forRule() : peer.forClient())] as const
+      return [number, await (isRule ? peer.forRule(ruleTimeMs) : peer.forClient())] as const
     })
     const reports = new Map(await Promise.all(requests))
     reports.set(membership.number, report())
