@@ -60,3 +60,15 @@ it('an inhibition that returns after another one is a new decision', () => {
   for (const [flush, source] of ['x', 'y', 'x'].entries()) decisions.note('g', 'inhibited', flush, [down('a')], source)
   expect(decisions.ofGroup('g').map(({ why }) => why)).toEqual(['x', 'y', 'x'])
 })
+
+it('saves each alert once at every interval, also after a failure, until it is closed', async () => {
+  const [disk, clock, decisions, warnings] = [simulatedDisk(seededRng(1)), new VirtualClock(), new Decisions(), []]
+  const file = new DecisionsFile({ disk, path: '/f', clock, logger: { warn: (fields) => warnings.push(fields) }, everyMs: 10 }, decisions)
+  for (const group of ['g', 'h']) decisions.note(group, 'sent', 1, [down('a')])
+  for (disk.failing of [() => 'broken', null]) await clock.advance(10)
+  expect([JSON.parse(Buffer.from(disk.read('/f')).toString()).alerts, warnings.length]).toEqual([[down('a').labels], 1])
+  file.close()
+  disk.remove('/f')
+  await clock.advance(10)
+  expect(disk.exists('/f')).toBe(false)
+})
