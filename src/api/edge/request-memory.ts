@@ -1,6 +1,7 @@
 // Limits the memory of the requests that are being served at one address. A request reserves its body as that arrives, and what the body
 // will be parsed into before it is parsed. For that it waits while others have the memory, because Grafana, pushing jobs and senders of
 // alerts do not retry. What waiting requests already hold has a bound of its own, so they cannot block each other.
+import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { memoryExcess } from '../../base/memory/client-memory.ts'
 import type { TextCost } from '../../base/memory/text-cost.ts'
@@ -109,11 +110,14 @@ export class RequestMemory {
   #pool: RequestPool
   #bytes = 0
   #bodyBytes = 0
+  readonly #cancellation: Cancellation | undefined
   #endWait: (() => void) | undefined
   /** Counts a chunk of the body that is no longer needed. The rest of a refused body arrives after the release. */
   readonly discard: (bytes: number) => void
 
-  constructor(pool = new RequestPool()) {
+  /** @param cancellation ends a wait. */
+  constructor(pool = new RequestPool(), cancellation?: Cancellation) {
+    this.#cancellation = cancellation
     this.#pool = pool
     this.discard = (bytes) => pool.discard(bytes)
   }
@@ -144,12 +148,14 @@ export class RequestMemory {
       this.#bytes += bytes
       return
     }
+    if (this.#cancellation?.aborted === true) throw busy(this.#pool)
     await new Promise<void>((resolve, reject) => {
       this.#endWait = this.#pool.wait(this.#bytes, bytes, (isTaken) => {
         if (!isTaken) return reject(busy(this.#pool))
         this.#bytes += bytes
         resolve()
       })
+      this.#cancellation?.addEventListener('abort', this.#endWait)
     })
   }
 

@@ -190,7 +190,8 @@ async function serve(route: Route, context: ServeContext, request: FastifyReques
   const { raw, method, cancellation } = request
   // The client left while its password was checked. Node has discarded the body, and no later event would release the handler's resources.
   if (raw.aborted || reply.raw.destroyed) return
-  const pending = apiRequest(request, prefix, new RequestMemory(requestPool))
+  // An abandoned query must not keep others from waiting for memory. Alerts and samples are still wanted after their sender has left
+  const pending = apiRequest(request, prefix, new RequestMemory(requestPool, route.right === 'read' ? cancellation : undefined))
   let response: Awaited<ReturnType<Handler>>
   try {
     if (route.ownBody === true || (method !== 'POST' && method !== 'PUT')) pending.form.add(pending.query)

@@ -7,6 +7,7 @@ import { plain, plainError } from '../../../src/api/edge/envelope.ts'
 import { readBody } from '../../../src/api/edge/read-body.ts'
 import { RequestMemory, RequestPool } from '../../../src/api/edge/request-memory.ts'
 import { startEdge } from '../../../src/api/edge/server.ts'
+import { Cancel } from '../../../src/base/cancel.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
@@ -96,8 +97,8 @@ function waitingRoom() {
   const clock = simulatedClock(0)
   const pool = new RequestPool(8 * mib, undefined, clock)
   const requests = []
-  const begin = (bodyBytes, parsedBytes) => {
-    const request = { memory: new RequestMemory(pool), state: 'waiting' }
+  const begin = (bodyBytes, parsedBytes, cancellation) => {
+    const request = { memory: new RequestMemory(pool, cancellation), state: 'waiting' }
     request.memory.reserveBody(bodyBytes)
     request.memory.acquire(parsedBytes).then(() => (request.state = 'served'), ({ code }) => (request.state = code)) // prettier-ignore
     requests.push(request)
@@ -130,6 +131,19 @@ it('ends a wait with its request, or after 20 seconds', async () => {
   first.release()
   third.release()
   expect([pool.reservedBytes, pool.bodyBytes]).toEqual([0, 0])
+})
+
+it('gives the place of a client that has left to the next one', async () => {
+  const { begin, states } = waitingRoom()
+  const left = new Cancel()
+  begin(mib, 7 * mib)
+  const abandoned = [1, 2].map(() => begin(mib, 7 * mib, left))
+  left.cancel()
+  expect(await states()).toBe('served,UNAVAILABLE,UNAVAILABLE')
+  for (const memory of abandoned) memory.release()
+  begin(mib, 7 * mib)
+  begin(mib, 7 * mib, left)
+  expect(await states()).toBe('served,UNAVAILABLE,UNAVAILABLE,waiting,UNAVAILABLE')
 })
 
 it('loses nothing to a handler that reserves after its timeout', () => {
