@@ -23,10 +23,10 @@ const post = (path, body) =>
   fetch(ports.alertmanager.url + path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })
 
 /** The files are read again when they change. */
-async function protect(protectedPort) {
+async function protect(...protectedPorts) {
   for (const [port, { url }] of Object.entries(ports)) {
-    home.write(`${port}-web.yml`, port === protectedPort ? users : '{}')
-    await until('the file applies', async () => (await fetch(`${url}/-/ready`)).ok === (port !== protectedPort))
+    home.write(`${port}-web.yml`, protectedPorts.includes(port) ? users : '{}')
+    await until('the file applies', async () => (await fetch(`${url}/-/ready`)).ok !== protectedPorts.includes(port))
   }
 }
 
@@ -91,6 +91,13 @@ it('the server shows only its own incidents if the Alertmanager has a password',
   expect(await get('server', incidents)).toMatchObject({ data: { total: 2 }, warnings: [expect.stringContaining('its own users')] })
   expect((await get('server', `${incidents}?receiver=OfAlertmanagerReceiver`)).data.total).toBe(0)
   expect((await get('alertmanager', incidents, login)).data.total).toBe(3)
+})
+
+it('both ports show everything while their files have the same users', async () => {
+  await protect('server', 'alertmanager')
+  for (const port of Object.keys(ports)) expect((await get(port, incidents, login)).data.total).toBe(3)
+  home.write('alertmanager-web.yml', users.replace('ann', 'bernard'))
+  await until('the server withholds an incident', async () => (await get('server', incidents, login)).data.total === 2)
 })
 
 it('the Alertmanager shows no rules if the server has a password', async () => {

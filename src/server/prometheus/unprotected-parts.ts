@@ -1,5 +1,6 @@
 // Compares the protection of the server with that of the embedded Alertmanager and Pushgateway, which have their own addresses and flags.
 // Warns if --web.config.file restricts access only to the server.
+import { isDeepStrictEqual } from 'node:util'
 import { WebConfigFile } from '../../api/edge/web-security.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -48,7 +49,23 @@ export function unprotectedPartsCheck(flags: ServeFlags, notifications: Notifica
 /** Returns a function that tells whether a port keeps out clients of another port, given the paths of their web configurations. */
 export function exclusionCheck(path: string, otherPath: string): () => boolean {
   const file = path === '' || path === otherPath ? null : new WebConfigFile(path, webFiles)
-  return () => file !== null && restrictsAccess(file)
+  const other = file === null || otherPath === '' ? null : new WebConfigFile(otherPath, webFiles)
+  return () => file !== null && restrictsAccess(file) && (other === null || !admitSameClients(file, other))
+}
+
+/** Two files may differ only in the certificate of their port, or in headers. */
+function admitSameClients(a: WebConfigFile, b: WebConfigFile): boolean {
+  const demandsOf = (file: WebConfigFile): unknown[] => {
+    const { users, tls } = file.current()
+    if (tls === null || tls.clientAuth === 'NoClientCert') return [users]
+    return [users, tls.clientAuth, tls.clientCa, tls.clientCaFile, tls.clientAllowedSans]
+  }
+  try {
+    return isDeepStrictEqual(demandsOf(a), demandsOf(b))
+  } catch {
+    // An invalid file admits nobody
+    return false
+  }
 }
 
 /** Whether clients need a password or a trusted certificate. */
