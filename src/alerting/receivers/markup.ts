@@ -46,6 +46,12 @@ const escapeSlack = (text: string): string => withoutMentions(text.replaceAll('&
 
 export const slackMarkup: Markup = { label: escapeSlack, escape: escapeSlack }
 
+/** These characters begin links, mentions, images and macros. A backslash directly before their escape would undo it. */
+const escapeWiki = (text: string): string => text.replace(/\\(?=[[{!])/g, `$&${zeroWidthSpace}`).replace(/[[{!]/g, '\\$&')
+
+/** Only for descriptions, before version 3 of Jira's API. */
+export const jiraWikiMarkup: Markup = { label: escapeWiki, escape: escapeWiki }
+
 /** `<users/all>` is a mention, and `<URL|text>` a link. */
 const withoutTags = (text: string): string => text.replace(/<(?=[a-z])/gi, `<${zeroWidthSpace}`)
 

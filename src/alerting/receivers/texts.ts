@@ -142,6 +142,13 @@ export class Texts {
     return texts
   }
 
+  /** Texts of the same attempt for a field that has its own markup. */
+  withMarkup(markup: Markup): Texts {
+    const texts = new Texts(this.#notification, { ...this.#options, markup })
+    texts.#problems = this.#problems
+    return texts
+  }
+
   #fitPlainText(failed: Expansion, limit: SizeLimit, format: 'text' | 'html'): FittedText {
     const mistake = this.#or(failed, (message) => message)
     const textOf = (count: number): string => {

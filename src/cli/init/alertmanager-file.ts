@@ -3,11 +3,17 @@ import type { Destination } from './destinations.ts'
 
 export const receiverName = 'team'
 
-const summary = '{{ or .Annotations.summary (print .Labels.alertname " " .Labels.instance) }}'
-const lines = `{{ range .Alerts }}{{ .Status }}: ${summary}\n{{ end }}`
-const title =
-  `[{{ toUpper .Status }}] {{ with or .Alerts.Firing .Alerts }}{{ with index . 0 }}${summary}{{ end }}` +
+/** Summaries quote labels, which must not become mentions or links. These functions also exist in Alertmanager. */
+const escapes = {
+  slack: ' | reReplaceAll "&" "&amp;" | reReplaceAll "<" "&lt;" | reReplaceAll ">" "&gt;"',
+  teams: ' | reReplaceAll "][(]" "] ("',
+}
+const summary = (escape: string): string => `{{ or .Annotations.summary (print .Labels.alertname " " .Labels.instance)${escape} }}`
+const slackLines = `{{ range .Alerts }}{{ .Status }}: ${summary(escapes.slack)}\n{{ end }}`
+const titleWith = (escape: string): string =>
+  `[{{ toUpper .Status }}] {{ with or .Alerts.Firing .Alerts }}{{ with index . 0 }}${summary(escape)}{{ end }}` +
   '{{ if gt (len .) 1 }} (1 of {{ len . }} alerts){{ end }}{{ end }}'
+const title = titleWith('')
 /** The incident of the alert in the title. Only the server with its rule has a graph, so other alerts lead to the Alertmanager's list. */
 const link =
   '{{ with index (or .Alerts.Firing .Alerts) 0 }}{{ if eq $.ExternalURL (reReplaceAll "/graph[?].*" "" .GeneratorURL) }}' +
@@ -21,9 +27,9 @@ const severity = '{{ $s := .CommonLabels.severity }}{{ if eq $s "critical" "warn
 /** The default titles have only the labels that all alerts share, and Slack's default text is empty, so they may name no machine. */
 const texts: Readonly<Record<string, object>> = {
   email: { headers: { Subject: title } },
-  slack: { title, title_link: link, fallback: title, text: lines },
+  slack: { title: titleWith(escapes.slack), title_link: link, fallback: titleWith(escapes.slack), text: slackLines },
   discord: { title, message: linked('discord.default.message') },
-  msteamsv2: { title, text: linked('msteamsv2.default.text') },
+  msteamsv2: { title: titleWith(escapes.teams), text: linked('msteamsv2.default.text') },
   pagerduty: { description: title, client_url: link, severity, source: '{{ or .CommonLabels.instance "Promhive" }}' },
 }
 

@@ -284,6 +284,13 @@ describe('markup in labels', () => {
       expect(rig.deliveries[0]!.text).toContain(part)
   })
 
+  it('jira: only annotations have wiki markup', async () => {
+    const rig = await serviceRig('jira')
+    await rig.fire({ path: '[a|http://b] \\[~ann] {code}' }, { summary: '[wiki|http://wiki]' })
+    expect(rig.deliveries[0]!.text).toContain('path = \\[a|http://b] \\\u200b\\[~ann] \\{code}')
+    expect(rig.deliveries[0]!.text).toContain('summary = [wiki|http://wiki]')
+  })
+
   const value = '<https://example.org|Runbook> [Runbook](https://example.org) *a* node_exporter a < b http://kibana/?_g=*'
   it.each<[ServiceName, string]>([
     ['googlechat', '<·https://example.org|Runbook> [Runbook](https://example.org) ·*·a·*· node_exporter a < b http://kibana/?_g=*'],

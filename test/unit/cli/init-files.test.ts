@@ -15,6 +15,20 @@ it('gives Slack the summary of each alert', () => {
   expect(text).toBe('firing: a.example.com does not answer\nresolved: b.example.com does not answer\n')
 })
 
+it.each([
+  ['slack', ['title', 'fallback', 'text'], '&lt;!channel&gt; &amp; [a](http://b)'],
+  ['msteamsv2', ['title'], '<!channel> & [a] (http://b)'],
+])('%s shows the markup of a label as text, also within a summary', (name, keys, expected) => {
+  const [url, value] = ['http://127.0.0.1:1/', '<!channel> & [a](http://b)']
+  const { config } = parseAlertmanagerConfig(alertmanagerFile(destinationsOf({ slack: url, teams: url })), 'alertmanager.yml')
+  const { templates } = openTemplates([], simulatedClock(0))
+  const sample = sampleNotification(0)
+  for (const annotations of [[], ['summary', value]]) {
+    const data = templateData({ ...sample, alerts: [{ ...sample.alerts[0], labels: ['instance', value], annotations }] })
+    for (const key of keys) expect(templates.text(config.receivers[0][`${name}_configs`][0][key], data).text).toContain(expected)
+  }
+})
+
 it('names machine and fault in each title, and gives PagerDuty the severity', () => {
   const url = 'http://127.0.0.1:1/'
   const destinations = destinationsOf({ email: 'a@example.org', slack: url, discord: url, teams: url, pagerduty: 'key' })

@@ -21,6 +21,7 @@ import { SendFailure } from '../failure.ts'
 import { commonFields, templated, webUrl } from '../fields.ts'
 import { need, or, type ReceiverGlobals } from '../global.ts'
 import type { Attempt, Integration, IntegrationDependencies, Send } from '../dependencies.ts'
+import { jiraWikiMarkup, noMarkup } from '../markup.ts'
 import { fillStructure } from '../payload.ts'
 import { addParagraph, codeUnits, cutToFit, type SizeLimit } from '../size-limit.ts'
 
@@ -126,16 +127,14 @@ const documentLimit: SizeLimit = {
 /** Jira refuses a summary with a line break. */
 const summaryOf = (text: string): string => cutToFit(text.replace(/[\r\n]+/g, ' '), '', codeUnits(255), false)
 
-/** Before version 3, a description has wiki markup, in which these characters begin links, mentions, images and macros. */
-const escapeWiki = (text: string): string => text.replace(/[[{!]/g, '\\$&')
-
 /** What identifies an issue, and whether it exists already. */
 type Target = Readonly<{ project: string; label: string; exists: boolean }>
 
 function issueFields(options: JiraOptions, { texts, plain }: Attempt, { project, label, exists }: Target): Record<string, unknown> {
   const isV3 = /\/3\/*$/.test(new URL(options.api_url).pathname)
+  const markup = isV3 ? noMarkup : jiraWikiMarkup
   const descriptionText =
-    plain?.text(isV3 ? {} : { escape: escapeWiki }) ?? texts.say(options.description.template, isV3 ? documentLimit : textLimit)
+    plain?.text({ escape: markup.escape }) ?? texts.withMarkup(markup).say(options.description.template, isV3 ? documentLimit : textLimit)
   const text = isV3 ? descriptionText.trim() : descriptionText
   const priority = texts.extra(options.priority)
   // Jira refuses a label with a space
