@@ -35,7 +35,7 @@ export function fallbackFiles(directory: string, name: string, logger: Logger): 
       if (copy.contents[path] === undefined) throw new Error(`it is not in ${file}`)
       return Buffer.from(copy.contents[path], 'base64')
     },
-    glob: (pattern) => (usesCopy ? (copy.globs[pattern] ?? []) : (copy.globs[pattern] = nodeConfigFiles.glob(pattern))),
+    glob: (pattern, warn) => (usesCopy ? (copy.globs[pattern] ?? []) : (copy.globs[pattern] = nodeConfigFiles.glob(pattern, warn))),
     loadFirst(load) {
       try {
         return load()

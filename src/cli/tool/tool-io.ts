@@ -58,17 +58,18 @@ export function toolIo(): ToolIo {
     gathered += text
     if (gathered.length >= flushBytes) flush()
   }
+  const printError = (line: string): void => {
+    flush() // both streams may go to one terminal, so the order matters
+    writeAll(2, forTerminal(`${line}\n`))
+  }
   return {
     flush,
     write,
     print: (line) => write(`${line}\n`),
-    printError(line) {
-      flush() // both streams may go to one terminal, so the order matters
-      writeAll(2, forTerminal(`${line}\n`))
-    },
+    printError,
     // A pipe such as <(…) has no size, and is read to its end
     readFile: (path) => (path.startsWith('/dev/fd/') || path === '/dev/stdin' ? readFileSync(path) : nodeConfigFiles.readFile(path)),
-    glob: (pattern) => nodeConfigFiles.glob(pattern),
+    glob: (pattern, warn = (warning) => printError(`  WARNING: ${warning}`)) => nodeConfigFiles.glob(pattern, warn),
     exists: existsSync,
     async readStdin() {
       const chunks: Buffer[] = []

@@ -24,7 +24,8 @@ export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
 /** @throws PromhiveError CONFIG_INVALID if a template file cannot be read, or is invalid. */
 export function openConfiguredReceivers(config: AlertmanagerConfig, used: ReadonlySet<string>, deps: ReceiverOpening): OpenedReceivers {
   const { templateFiles, localZone, externalUrl, clock, logger } = deps
-  const templates = loadTemplates(config, templateFiles, clock, localZone)
+  const glob = (pattern: string): readonly string[] => templateFiles.glob(pattern, (warning) => logger.warn({}, warning))
+  const templates = loadTemplates(config, { ...templateFiles, glob }, clock, localZone)
   const confined = config.saved && confinedPorts(deps, deps.destinations ?? new Destinations([]))
   return {
     receivers: new Map(

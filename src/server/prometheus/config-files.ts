@@ -1,12 +1,15 @@
 // Reads configuration files and resolves globs on the disk, for src/config.
 import { globSync, lstatSync, readFileSync, statSync } from 'node:fs'
-import { normalize, sep } from 'node:path'
+import { normalize, resolve, sep } from 'node:path'
 import type { ConfigFiles } from '../../config/config-files.ts'
 import { limits } from '../../base/limits.ts'
-import { unlessAbsent } from '../../base/file-errors.ts'
+import { messageOf } from '../../base/errors.ts'
+import { errnoOf, isAbsent, isDenied } from '../../base/file-errors.ts'
 import { glob } from '../../discovery/glob.ts'
 import { isForeignFile } from '../../ports/foreign-files.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
+
+type OnError = (path: string, thrown: unknown) => void
 
 export const nodeConfigFiles: ConfigFiles = {
   readFile(path) {
@@ -14,32 +17,46 @@ export const nodeConfigFiles: ConfigFiles = {
     if (size > limits.configBytesMax) throw new Error(`${size} bytes, limit ${limits.configBytesMax}`)
     return readFileSync(path)
   },
-  glob(pattern) {
+  glob(pattern, warn) {
+    const warnings = new Map<string, string>()
+    const onError: OnError = (path, thrown) => {
+      // These errors last until somebody acts. After any other, the directory must not be taken for empty
+      if (!isDenied(thrown) && errnoOf(thrown) !== 'ELOOP') throw thrown
+      warnings.set(resolve(path), `files that match ${pattern} may be missing: ${messageOf(thrown)}`)
+    }
     // Patterns that only shells know, such as `{a,b}`, have always worked here. A plain name also finds a broken link, to report it
     const [first, second] = sep !== '/' || /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/.test(pattern) ? [asInShells, asInGo] : [asInGo, asInShells]
-    const found = first(pattern)
+    let found = first(pattern, onError)
+    if (found.length === 0) found = second(pattern, onError)
+    for (const warning of warnings.values()) warn?.(warning)
     const named = pattern.split('/')
     const isWanted = (name: string): boolean => !isForeignFile(name) || named.includes(name)
-    return (found.length > 0 ? found : second(pattern)).filter((path) => path.split('/').every(isWanted))
+    return found.filter((path) => path.split('/').every(isWanted))
   },
 }
 
 /** Node's own function takes every error for an absent file. So the place at which it begins is examined first. */
-function asInShells(pattern: string): string[] {
+function asInShells(pattern: string, onError: OnError): string[] {
   const special = pattern.search(/[*?[\\{(]/)
-  if (special < 0) return unlessAbsent(() => lstatSync(pattern)) === null ? [] : [normalize(pattern)]
-  unlessAbsent(() => nodeDisk().list(pattern.slice(0, pattern.lastIndexOf('/', special) + 1) || '.'))
-  return globSync(pattern).sort()
+  const start = special < 0 ? pattern : pattern.slice(0, pattern.lastIndexOf('/', special) + 1) || '.'
+  try {
+    if (special < 0) lstatSync(start)
+    else nodeDisk().list(start)
+  } catch (thrown) {
+    if (!isAbsent(thrown)) onError(start, thrown)
+    if (special < 0) return []
+  }
+  return special < 0 ? [normalize(pattern)] : globSync(pattern).sort()
 }
 
 /**
  * Unlike in Go, wildcards skip hidden files, and an invalid pattern matches nothing:
  * existing servers rely on both, for example with retired rules in `.old.yml`.
  */
-function asInGo(pattern: string): string[] {
+function asInGo(pattern: string, onError: OnError): string[] {
   const named = normalize(pattern).split('/')
   try {
-    return glob(nodeDisk(), pattern)
+    return glob(nodeDisk(), pattern, onError)
       .map(normalize)
       .filter((path) => path.split('/').every((name, i) => !name.startsWith('.') || named[i]?.startsWith('.')))
   } catch (thrown) {

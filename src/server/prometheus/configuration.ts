@@ -61,9 +61,11 @@ export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: st
 
 /** @param before the configuration in use. Its unchanged jobs and rule files are not parsed again. */
 export function* loadConfigurationSteps(settings: LoadSettings, before: Loaded | null, source = nodeConfigFiles): Steps<Loaded> {
-  const files = readingOnce(source)
+  const skipped: string[] = []
+  const files = readingOnce({ ...source, glob: (pattern, warn = (warning) => void skipped.push(warning)) => source.glob(pattern, warn) })
   const config = yield* readConfig(settings, files, before?.config)
-  return yield* withRules(settings, config, files, before?.ruleFiles ?? new Map())
+  const loaded = yield* withRules(settings, config, files, before?.ruleFiles ?? new Map())
+  return { ...loaded, warnings: [...loaded.warnings, ...skipped] }
 }
 
 /** Caches contents for one load, so that parsing and checksums see the same version of each file. */
@@ -141,7 +143,10 @@ function missedRuleFiles(config: PrometheusConfig, read: readonly string[], { gl
   return config.ruleFiles
     .filter((pattern) => /\*.*\.ya?ml$/.test(pattern))
     .flatMap((pattern) =>
-      glob(pattern.replace(/ya?ml$/, (extension) => (extension === 'yml' ? 'yaml' : 'yml')))
+      glob(
+        pattern.replace(/ya?ml$/, (extension) => (extension === 'yml' ? 'yaml' : 'yml')),
+        () => {},
+      )
         .filter((path) => !known.has(path))
         .map((path) => `${path} is ignored, because rule_files has only ${pattern}. If it has rules, rename it`),
     )
