@@ -262,8 +262,7 @@ export class GroupState {
     const started = monotonicMs()
     metrics.evaluations.labels(this.key).inc()
     const result = await this.#resultOf(rule, evaluation).catch((thrown: unknown) => this.#failed(rule, slotMs, thrown))
-    if (rule.alerting === null && result === undefined && !rule.isBroken)
-      rule.incompleteUntilMs = afterMissingSample(rule, evaluation.sampleMs, this.#environment.lookbackMs ?? 0)
+    if (result === undefined && !rule.isBroken) this.#noteUnwritten(rule, evaluation)
     rule.alerting?.settleMemory()
     rule.evaluationMs = batchedMs + monotonicMs() - started
     metrics.observeEvaluation(rule.evaluationMs / 1000)
@@ -277,10 +276,15 @@ export class GroupState {
     evaluation.samples += labels.length
     const failed = (thrown: unknown): void => {
       evaluation.samples -= labels.length
+      this.#noteUnwritten(rule, evaluation)
       this.#failed(rule, slotMs, thrown)
     }
     const run = (): Promise<void> => this.#write(rule, result, evaluation).catch(failed).then(end)
     await this.#writes.add({ rule, hasHistograms: histograms !== null, run })
+  }
+
+  #noteUnwritten(rule: Rule, { sampleMs }: Evaluation): void {
+    if (rule.alerting === null) rule.incompleteUntilMs = afterMissingSample(rule, sampleMs, this.#environment.lookbackMs ?? 0)
   }
 
   #beginSpan(rule: Rule, { spans }: Evaluation): Span | null {
@@ -350,7 +354,7 @@ export class GroupState {
       rule.metadata = samples.metadata ?? rule.metadata
       return { samples, lacks: undefined, input }
     }
-    const lacks = vector.lacks ?? (input === null ? undefined : [`the rule that records ${input.metric} cannot read its samples`])
+    const lacks = vector.lacks ?? (input === null ? undefined : [`the rule that records ${input.metric} cannot read or store samples`])
     if (lacks !== undefined) rule.lackedMs = Math.max(rule.lackedMs, slotMs)
     const samples = await this.#updateAlerts(rule, vector, slotMs)
     return samples === null ? undefined : { samples, lacks, input }

@@ -83,6 +83,15 @@ it('unreadable samples resolve no alert through recording rules, and hide no new
   expect(status()).toMatchObject({ health: 'ok', alerts: [] })
 })
 
+it('a recording rule that cannot store its result resolves no alert that reads it', async () => {
+  const rig = rigOf([{ kind: 'record', name: 'x', expr: 'raw', labels: [] }, alert])
+  await rig.evaluate(one)
+  rig.environment.query = async (expr) => (expr === 'raw' ? one : none)
+  rig.environment.appender.append = () => Promise.reject(new Error('the disk is full'))
+  await rig.evaluate(none, none)
+  expect(rig.group.status().rules[1].state).toBe('firing')
+})
+
 it('shows a warm-up while it lasts', async () => {
   const rig = rigOf([alert])
   await rig.evaluate(one)
