@@ -56,6 +56,8 @@ function latestSlot({ nowMs, intervalMs, phaseMs }: RuleGroupInput): number {
   return slotBefore(nowMs(), intervalMs, phaseMs)
 }
 
+const wasSetBack = (context: Context): boolean => context.slotMs - latestSlot(context) > context.intervalMs
+
 /** How far back missed slots are evaluated. */
 const catchUpMsMax = 60_000
 const lookupsMax = 6
@@ -112,7 +114,7 @@ export const ruleGroup = setup({
     isTakenOver: ({ context }) => context.takenOverMs !== null && context.before === null,
     looksBack: ({ context }) => context.takenOverMs !== null && context.lookups < lookupsMax,
     // If the clock was only corrected a little, no slot is evaluated twice
-    slotIsNew: ({ context }) => latestSlot(context) > context.slotMs || context.slotMs - latestSlot(context) > context.intervalMs,
+    slotIsNew: ({ context }) => latestSlot(context) > context.slotMs || wasSetBack(context),
     slotsHavePassed: ({ context }) =>
       context.isShared &&
       (!context.isBehind || context.work.canCatchUp) &&
@@ -177,7 +179,10 @@ export const ruleGroup = setup({
       exit: 'answer',
       invoke: {
         src: 'evaluate',
-        input: ({ context: { work, slotMs, nowMs } }) => ({ work, slotMs: Math.max(nowMs(), slotMs + 1) }),
+        input: ({ context }) => ({
+          work: context.work,
+          slotMs: wasSetBack(context) ? context.nowMs() : Math.max(context.nowMs(), context.slotMs + 1),
+        }),
         onDone: [{ guard: 'stopping', target: 'stopped' }, { target: 'waiting' }],
       },
     },

@@ -104,13 +104,15 @@ describe('beside a job of five minutes', () => {
   })
 })
 
-it('an alert on a slow recording group keeps firing after a downtime of an hour', async () => {
+it('an alert on a slow recording group keeps firing after a downtime of an hour, and a step of the clock', async () => {
   const slow = { name: 'slow', interval: '4m', rules: [{ record: 'slow:broken', expr: 'broken' }] }
   const quick = { name: 'quick', rules: [{ alert: 'Broken', expr: 'slow:broken == 1' }] }
   const site = started({ isHive: false, hosts: { h0: () => 'broken 1' }, rules: { '/rules.yml': [slow, quick] } })
   expect(await site.pagesWithin(520)).toEqual(['Broken h0 firing'])
   // Each start has another distance from the group's next slot
   for (let i = 0; i < 4; i++) expect([...(await restart(site, 3_600)), ...(await site.pagesWithin(300))]).toEqual([])
+  site.world.clock.jumpWall(-1_800_000)
+  expect(await site.pagesWithin(300)).toEqual([])
 })
 
 it('an alert on a recorded rate keeps firing if the recording group runs before the second scrape', async () => {
