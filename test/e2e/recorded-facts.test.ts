@@ -26,6 +26,8 @@ const samples = [
   series('shop_build_info', (minute) => isNew(minute) && 1, { version: '1.42' }),
   series('bank_build_info', (minute) => minute < -25 && 1, { version: '7', team: 'bank', job: 'bank', instance: 'old:80' }),
   series('bank_build_info', (minute) => minute >= -27 && 1, { version: '8', team: 'bank', job: 'bank', instance: 'new:80' }),
+  // Only the first has an incident
+  ...['Errors', 'Remote'].map((alertname) => series('ALERTS', (minute) => minute === -17 && 1, { alertname, alertstate: 'firing' })),
   series('node_load1', () => 2),
   series('node_load15', () => 3),
   series('requests_total', (minute) => 100 + minute, { code: '500' }),
@@ -110,6 +112,11 @@ describe.skipIf(missing !== '')(`facts from the server ${missing}`, { timeout: 1
     expect(message).toBe('node_load1 is unknown: the local storage has no sample of it.')
   })
 
+  it("counts no other tenant's notifications", async () => {
+    const counts = ['admin', 'bank'].map(async (user) => (await get('incidents/notifications', { start: at(-60) / 1_000 }, user)).count)
+    expect(await Promise.all(counts)).toEqual([18, 0])
+  })
+
   it('gives panels and backtests the same diagnosis', async () => {
     const diagnosis = 'job="node-exporter" excludes every series of node_load1. Their label job is "shop"'
     await page.goto(`${server.url}/d/shop`)
@@ -126,8 +133,16 @@ describe.skipIf(missing !== '')(`facts from the server ${missing}`, { timeout: 1
       await graph.hover({ position: { x: (await graph.boundingBox()).width - 2, y: 50 } })
       return page.getByRole('tooltip').locator('p').allTextContents()
     }
-    await eventually(notes).toEqual(['shop web:80: version 1.42', 'shop web:80: version 1.41', 'Errors fires'])
+    const expected = ['shop web:80: version 1.42', 'shop web:80: version 1.41', 'Errors fires', 'Remote fires']
+    await eventually(notes).toEqual(expected)
     await screenshot(page, 'marks-of-six-days')
+    await page.route('**/api/promhive/incidents?*', (route) =>
+      route.fulfill({ status: 500, contentType: 'text/plain', body: 'The disk has failed.' }),
+    )
+    await page.reload()
+    await page.getByText(/graphs may lack alerts.*The disk has failed/).waitFor()
+    await eventually(notes).toEqual(expected)
+    await page.unrouteAll()
   })
 
   it('counts the notifications that a silence would have suppressed', async () => {

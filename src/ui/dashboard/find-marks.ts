@@ -1,11 +1,11 @@
-// Finds the marks of a time range: firing alerts in the record of incidents, and restarts and new versions in samples. Each step of these
-// queries covers all samples since the previous one, so that a long range misses no short event.
+// Finds the marks of a time range: restarts, new versions and firing alerts. Each step of the queries covers all samples since the previous
+// one, so that a long range misses no short event.
 import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import { levelOf, rankOf } from '../alerts/severity.ts'
 import { incidentsApi, inSeconds } from '../incidents/incident-text.ts'
-import { callApi, gapsIn } from '../server/api.ts'
-import { timeText, type LabelSet } from '../text.ts'
+import { callApi, gapsIn, messageOf } from '../server/api.ts'
+import type { LabelSet } from '../text.ts'
 import type { Mark } from './marks.ts'
 
 export type PageMarks = readonly (Mark & Readonly<{ labels: LabelSet }>)[]
@@ -17,25 +17,31 @@ type Series = SeriesData['result']
 const targetLabels = ['job', 'instance', 'namespace', 'cluster']
 const startTimes = 'process_start_time_seconds'
 const versions = '{__name__=~".+_build_info", version!=""}'
+const firingAlerts = 'ALERTS{alertstate="firing"}'
+/** A series without a staleness marker is still found for this long. */
+const lookbackMs = 5 * 60_000
 
 export async function findMarks(startMs: number, endMs: number, stepMs: number, signal: AbortSignal): Promise<FoundMarks> {
   // The last step is at the end of the range, where the newest events are
   const steps = { ...inSeconds({ startMs: endMs - Math.ceil((endMs - startMs) / stepMs) * stepMs, endMs }), step: String(stepMs / 1000) }
   const over = (query: string) => callApi<SeriesData>('api/v1/query_range', { query, ...steps, limit: '500' }, signal)
   const byVersion = `group by (${targetLabels.join()}, version)`
-  const [starts, running, alerts] = await Promise.all([
+  // The first steps also find alerts that ended shortly before the range
+  const fired = { ...inSeconds({ startMs: startMs - Math.max(stepMs, lookbackMs), endMs }), state: ['firing', 'resolved'], limit: '1000' }
+  const [starts, running, alerts, record] = await Promise.all([
     over(`max by (${targetLabels.join()}) (${startTimes} or max_over_time(${startTimes}[${steps.step}s]))`),
     over(`${byVersion} (${versions}) or 0 * ${byVersion} (last_over_time(${versions}[${steps.step}s]))`),
-    callApi<IncidentList>(incidentsApi, { ...inSeconds({ startMs, endMs }), state: ['firing', 'resolved'], limit: '1000' }, signal),
+    over(`${firingAlerts} or last_over_time(${firingAlerts}[${steps.step}s])`),
+    // The samples fill the gaps of the record, so its warnings are left out
+    callApi<IncidentList>(incidentsApi, fired, signal).then(
+      ({ data }) => ({ incidents: data.incidents, warnings: [] }),
+      (thrown: unknown) => ({ incidents: [], warnings: [messageOf(thrown)] }),
+    ),
   ])
-  const { incidents, next } = alerts.data
+  const marks = [...targetMarks(starts.data.result, running.data.result), ...alertMarks(record.incidents, alerts.data.result, stepMs)]
   return {
-    marks: [...targetMarks(starts.data.result, running.data.result).filter(({ fromMs }) => fromMs >= startMs), ...firing(incidents)],
-    gaps: [
-      // Marks show no notifications, so it does not matter if the Alertmanager withholds them
-      ...gapsIn([starts, running, alerts].flatMap(({ warnings }) => warnings)).filter((text) => !text.startsWith('notifications')),
-      ...(next === null ? [] : [`alerts that began before ${timeText(incidents.at(-1)!.startMs)} are too many to mark`]),
-    ],
+    marks: marks.filter(({ toMs }) => toMs >= startMs),
+    gaps: gapsIn([starts, running, alerts, record].flatMap(({ warnings }) => warnings)),
   }
 }
 
@@ -81,16 +87,43 @@ function versionChanges(series: Series): VersionChange[] {
   return changes
 }
 
-/** The worst alerts come last, so that they are drawn over the others. */
-function firing(incidents: readonly ListedIncident[]): PageMarks {
-  return incidents
-    .toSorted((a, b) => rankOf(b.labels) - rankOf(a.labels))
-    .map(({ labels, addedLabels, firedMs, endMs }) => ({
+type Firing = { labels: LabelSet; fromMs: number; toMs: number }
+
+/** Only what a mark shows or is selected by, because samples and incidents may differ in their external labels. */
+const alertKey = (labels: LabelSet): string =>
+  JSON.stringify([rankOf(labels), ...['alertname', ...targetLabels].map((name) => labels[name])])
+
+/**
+ * Incidents have the exact times. Samples add the alerts that the record lacks: those that other servers write, and those that only the
+ * bucket still has. The worst alerts come last, so that they are drawn over the others.
+ */
+export function alertMarks(incidents: readonly ListedIncident[], samples: Series, stepMs: number): PageMarks {
+  const recorded = incidents.map(({ labels, addedLabels, firedMs, endMs }) => ({
+    ofRule: labels,
+    labels: { ...addedLabels, ...labels },
+    fromMs: firedMs!,
+    toMs: endMs ?? Infinity,
+  }))
+  const indexes = [Map.groupBy(recorded, ({ ofRule }) => alertKey(ofRule)), Map.groupBy(recorded, ({ labels }) => alertKey(labels))]
+  const sampled = samples.flatMap(({ metric: labels, values = [] }) => {
+    const known = indexes.flatMap((index) => index.get(alertKey(labels)) ?? [])
+    const spans: Firing[] = []
+    for (const [seconds] of values) {
+      const [ms, last] = [Math.round(seconds * 1000), spans.at(-1)]
+      if (known.some(({ fromMs, toMs }) => ms >= fromMs && ms <= toMs + Math.max(stepMs, lookbackMs))) continue
+      if (last !== undefined && ms - last.toMs <= stepMs) last.toMs = ms
+      else spans.push({ labels, fromMs: ms, toMs: ms })
+    }
+    return spans
+  })
+  return [...recorded, ...sampled]
+    .sort((a, b) => rankOf(b.labels) - rankOf(a.labels))
+    .map(({ labels, fromMs, toMs }) => ({
       kind: 'firing',
-      fromMs: firedMs!,
-      toMs: endMs ?? Infinity,
+      fromMs,
+      toMs,
       level: levelOf(labels),
       text: `${labels['alertname'] ?? ''} fires`,
-      labels: { ...addedLabels, ...labels },
+      labels,
     }))
 }

@@ -1,6 +1,6 @@
-// The restarts and new versions that graphs mark.
+// The restarts, new versions and alerts that graphs mark.
 import { expect, it } from 'vitest'
-import { targetMarks } from '../../../../src/ui/dashboard/find-marks.ts'
+import { alertMarks, targetMarks } from '../../../../src/ui/dashboard/find-marks.ts'
 
 /** A step every 100 s from 100 s; `_` stands for no value. */
 const series = (values, labels = {}) => ({
@@ -20,4 +20,16 @@ it.each([
 ])('marks %s', (_, starts, versions, expected) => {
   const marks = targetMarks([series(starts)], Object.entries(versions).map(([version, values]) => series(values, { version })))
   expect(marks.filter(({ fromMs }) => fromMs > 5_000).map(({ fromMs, text }) => `${fromMs / 1000} ${text}`)).toEqual(expected)
+})
+
+// prettier-ignore
+it.each([
+  ['once, at the times of its incident', '_ _ 1 1', {}, []],
+  ['once, if its samples have the external labels', '_ _ 1 1', { cluster: 'here', replica: 'a' }, []],
+  ['beside that of another server', '1 _ 1 1', { cluster: 'there' }, ['100-100', '300-400']],
+  ['also at times that the record lacks', '1 1 1 1 _ _ _ 1', {}, ['100-200', '800-800']],
+])('marks an alert %s', (_, values, labels, sampled) => {
+  const incident = { labels: { alertname: 'Down', job: 'shop' }, addedLabels: { cluster: 'here' }, firedMs: 250_000, endMs: 320_000 }
+  const marks = alertMarks([incident], [series(values, { alertname: 'Down', ...labels })], 100_000)
+  expect(marks.map(({ fromMs, toMs }) => `${fromMs / 1000}-${toMs / 1000}`)).toEqual(['250-320', ...sampled])
 })
