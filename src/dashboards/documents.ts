@@ -23,6 +23,9 @@ export const withoutBom = (text: string): string => text.replace(/^\uFEFF/, '')
 
 /** @throws PromhiveError DECODE for a file without dashboards. */
 export function documentsOf(text: string, file: string): readonly Document[] {
+  // PowerShell's `>` writes UTF-16, whose byte order mark is invalid in UTF-8
+  if (text.startsWith('\uFFFD\uFFFD') && text.includes('\0'))
+    throw new PromhiveError('DECODE', `cannot read a dashboard from ${file}: it is in UTF-16; save it as UTF-8`)
   const found: readonly Found[] = isYaml(file)
     ? ofYaml(withoutBom(text), file)
     : [{ name: '', folder: '', text, dashboard: dashboardIn(parsed(text, file)) }]

@@ -131,7 +131,13 @@ function classicPanel(element: Json): Json {
     })),
     targets: queries.map((one) => {
       const query = recordOf(one['query'])
-      return { ...recordOf(query['spec']), refId: one['refId'], hide: one['hidden'], datasource: sourceOf(query) }
+      // The version v2alpha1 has the data source beside the query
+      return {
+        ...recordOf(query['spec']),
+        refId: one['refId'],
+        hide: one['hidden'],
+        datasource: sourceOf({ datasource: one['datasource'], ...query }),
+      }
     }),
   }
 }

@@ -47,12 +47,21 @@ export function sourcesOf(dashboard: Json): SourceOf {
 }
 
 /**
- * The Prometheus data sources that a dashboard tells apart, so that this server cannot stand for all of them. A variable, an input of an
- * export and a fixed name may all mean the same source, so only those of one form are compared.
+ * The Prometheus data sources that a dashboard tells apart, so that this server cannot stand for all of them: several variables, several
+ * inputs of an export, several fixed names, or a fixed name beside any other form.
  */
 export function distinctSources(used: readonly string[], dashboard: Json): ReadonlySet<string> {
   const inputs = recordsOf(dashboard['__inputs']).map(({ name }) => `$${textOf(name)}`)
   const formOf = (name: string): string => (inputs.includes(name) ? 'input' : name.startsWith('$') ? 'variable' : 'fixed')
   const forms = Map.groupBy(new Set(used.filter((name) => name !== '' && name !== 'default')), formOf)
-  return new Set([...forms.values()].filter((all) => new Set(all.map((name) => name.toLowerCase())).size > 1).flat())
+  const ofOneForm = [...forms.values()].filter((all) => new Set(all.map((name) => name.toLowerCase())).size > 1).flat()
+  const fixed = forms.get('fixed') ?? []
+  const hasOtherForms = used.some((name) => !fixed.includes(name))
+  return new Set([...ofOneForm, ...fixed.filter((name) => hasOtherForms && !isMainSource(name, dashboard))])
+}
+
+/** Whether a fixed name is the one that Grafana suggests for the first source, or the saved choice of a variable. */
+function isMainSource(name: string, dashboard: Json): boolean {
+  const variables = recordsOf(recordOf(dashboard['templating'])['list']).filter(({ type }) => type === 'datasource')
+  return name.toLowerCase() === 'prometheus' || variables.some(({ current }) => Object.values(recordOf(current)).includes(name))
 }

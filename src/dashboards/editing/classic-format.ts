@@ -287,6 +287,13 @@ export class ClassicFormat implements Format {
     const variables = recordsOf(recordOf(this.#root['templating'])['list'])
     const variable = variables.find(({ type, query }) => type === 'datasource' && query === 'prometheus')
     if (variable !== undefined) return { type: 'prometheus', uid: `\${${textOf(variable['name'])}}` }
-    return structuredClone(allPanels(this.#root).find(({ datasource }) => sourceOf(datasource).kind === 'own')?.['datasource'])
+    const named = allPanels(this.#root).flatMap(({ datasource, targets }) => {
+      const queries = recordsOf(targets).filter((target) => 'expr' in target)
+      return queries.length > 0 || sourceOf(datasource).kind === 'own' ? [datasource, ...queries.map((one) => one['datasource'])] : []
+    })
+    // Older files have only a name, without a type
+    return structuredClone(
+      named.find((one) => sourceOf(one).kind === 'own') ?? named.find((one) => Boolean(one) && sourceOf(one).kind === ''),
+    )
   }
 }

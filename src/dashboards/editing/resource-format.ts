@@ -79,7 +79,7 @@ export class ResourceFormat implements Format {
   }
 
   panel(path: string): EditablePanel {
-    return new ResourcePanel(this.#locate(path).element, this.#apiVersion)
+    return new ResourcePanel(this.#locate(path).element, this.#apiVersion, recordOf(this.#root['elements']))
   }
 
   add(): string {

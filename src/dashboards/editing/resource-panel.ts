@@ -5,12 +5,20 @@ import { defaultsOf, listAt, mutable, objectAt, type EditablePanel, type Mutable
 export const specOf = (owner: unknown): Mutable => mutable(mutable(owner)['spec'])
 export const dataQuery = (): Mutable => ({ kind: 'DataQuery', group: 'prometheus', version: 'v0', spec: {} })
 
+/** A new panel gets the data source of this query. */
+function prometheusQueryIn(elements: Json): unknown {
+  const queries = Object.values(elements).flatMap((element) => listOf(specOf(specOf(element)['data'])['queries']))
+  return queries.find((one) => ['group', 'kind'].some((key) => recordOf(specOf(one)['query'])[key] === 'prometheus'))
+}
+
 export class ResourcePanel implements EditablePanel {
   readonly json: Mutable
   readonly oldType = ''
   readonly #apiVersion: string
+  readonly #elements: Json
 
-  constructor(json: Mutable, apiVersion: string) {
+  constructor(json: Mutable, apiVersion: string, elements: Json) {
+    this.#elements = elements
     this.json = json
     this.#apiVersion = apiVersion
   }
@@ -70,8 +78,9 @@ export class ResourcePanel implements EditablePanel {
   }
 
   addQuery(ref: string): void {
-    const query = { ...dataQuery(), ...structuredClone(recordOf(specOf(this.#queries.at(-1))['query'])), spec: { expr: '' } }
-    this.#queries.push({ kind: 'PanelQuery', spec: { refId: ref, hidden: false, query } })
+    const example = structuredClone(specOf(this.#queries.at(-1) ?? prometheusQueryIn(this.#elements)))
+    const query = { ...dataQuery(), ...recordOf(example['query']), spec: { expr: '' } }
+    this.#queries.push({ kind: 'PanelQuery', spec: { refId: ref, hidden: false, datasource: example['datasource'], query } })
   }
 
   removeQuery(index: number): void {

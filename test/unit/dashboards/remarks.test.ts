@@ -21,7 +21,7 @@ const templating = {
     { name: 'stream', type: 'query', datasource: { type: 'loki' }, query: 'streams' },
     { name: 'pod', type: 'query', query: 'label_values(up{s="$stream"}, pod)' },
     { name: 'by', type: 'groupby' },
-    ...['left', 'right'].map((name) => ({ name, type: 'datasource', query: 'prometheus' })),
+    ...['left', 'right'].map((name) => ({ name, type: 'datasource', query: 'prometheus', current: { text: 'prod', value: 'p1' } })),
   ],
 }
 
@@ -55,10 +55,40 @@ it.each([
   [['$left', '${right}'], true],
   [['$left', { uid: '${left}' }], false],
   [['Prometheus', { type: 'prometheus', uid: 'prometheus' }, null, '$left'], false],
+  [['$left', { type: 'prometheus', uid: 'p1' }], false],
+  [['staging', 'staging'], false],
 ])('the data sources %j are named: %s', (sources, isNamed) => {
   const { panels } = open({ templating, panels: sources.map((datasource) => stat({ datasource })) })
   expect(panels.map(({ missing }) => missing.includes('the data source'))).toEqual(sources.map(() => isNamed))
 }) // prettier-ignore
+
+const sourceRemark = (name) => `not shown: the data source ${name} (these values are this server's)`
+const remarksIn = (file) => open(file).panels.map(({ missing }) => missing)
+
+it.each(['$left', null, 'default'])('a fixed data source beside %s is named', (datasource) => {
+  expect(remarksIn({ templating, panels: [stat({ datasource }), stat({ datasource: 'staging' })] })).toEqual(['', sourceRemark('staging')])
+})
+
+/** A dashboard of the new format with a panel for each query. */
+function resourceOf(queries) {
+  const panelOf = (spec) => ({ kind: 'Panel', spec: { vizConfig: { kind: 'stat' }, data: { spec: { queries: [{ spec }] } } } })
+  const items = queries.map((_, i) => ({ spec: { element: { name: `p${i}` } } }))
+  return {
+    elements: Object.fromEntries(queries.map((one, i) => [`p${i}`, panelOf(one)])),
+    layout: { kind: 'AutoGridLayout', spec: { items } },
+  }
+}
+
+it.each([
+  ['names', (names) => ({ panels: names.map((datasource) => stat({ datasource })) })],
+  ['queries', (names) => ({ panels: names.map((uid) => stat({ targets: [{ expr: 'up', datasource: { type: 'prometheus', uid } }] })) })],
+  ['v2alpha1', (names) => resourceOf(names.map((uid) => ({ datasource: { uid }, query: { kind: 'prometheus', spec: { expr: 'up' } } })))],
+  ['v2', (names) => resourceOf(names.map((name) => ({ query: { group: 'prometheus', datasource: { name }, spec: { expr: 'up' } } })))],
+])('data sources in %s are told apart, and a new panel gets that of the others', (_, fileOf) => {
+  expect(remarksIn(fileOf(['prod', 'staging']))).toEqual(['prod', 'staging'].map(sourceRemark))
+  const edits = [{ kind: 'add', title: 'New', type: 'stat', unit: '', exprs: ['up'] }]
+  expect(remarksIn(JSON.parse(edited({ text: JSON.stringify(fileOf(['prod'])), edits, path: '' }).text))).toEqual(['', ''])
+})
 
 it('a dashboard names an unknown time zone, and a grouping of all queries', () => {
   expect(open({ timezone: 'Mars/Base', templating, panels: [] }).missing).toBe('not shown: the time zone Mars/Base and the grouping by $by')
@@ -142,4 +172,8 @@ it('check dashboards prints the same remarks', () => {
   expect(
     [check('a.json', true), check('b.json', false), check('cut.json', false), check('gone.json', false)].map(([code]) => code),
   ).toEqual([0, 0, 1, 1])
+})
+
+it('names the encoding of a file in UTF-16', () => {
+  expect(() => documentsOf(Buffer.from('\uFEFF{"panels":[]}', 'utf16le').toString(), 'a.json')).toThrow('a.json: it is in UTF-16')
 })
