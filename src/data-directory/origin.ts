@@ -60,19 +60,26 @@ export function noteStart({ disk, dataDirectory }: Files, nowMs: number, logger:
  */
 export function unknownOriginOf(
   files: Files,
-  { hasSamples, isInHive }: Readonly<Record<'hasSamples' | 'isInHive', boolean>>,
+  { hasSamples, isInHive, isAlone }: Readonly<Record<'hasSamples' | 'isInHive' | 'isAlone', boolean>>,
 ): UnknownOrigin | null {
   const { disk } = files
   const directory = historyDirectory(files.dataDirectory)
   const path = `${directory}/unknown-origin`
   const { labels, renewedMs } = identityOf(files)
-  // An empty node cannot tell where the samples of its hive come from
-  if (labels.length === 0 && renewedMs === 0 && (hasSamples || !isInHive) && !disk.exists(path)) replaceFile(disk, path, new Uint8Array(0))
+  // An empty node cannot tell where the samples of other nodes come from. One with a backup has applied its deletions before it joined.
+  const isUnknown = labels.length === 0 && ((isAlone && renewedMs === 0) || (isInHive && hasSamples))
+  if (isUnknown && !disk.exists(path)) replaceFile(disk, path, new Uint8Array(0))
   const settle = (): void => {
     disk.remove(path)
     disk.syncDirectory(directory)
   }
-  return disk.exists(path) ? { hasSamples, settle } : null
+  return disk.exists(path) ? { hasSamples, isInHive, settle } : null
+}
+
+/** Whether the storage was restored from a backup, and has made no claim since. */
+export function isRestoredBackup(files: Files): boolean {
+  const { tokens, renewedMs } = identityOf(files)
+  return tokens.length === 0 && renewedMs > 0
 }
 
 /** Gives an id to a storage that runs without a bucket. It is then no empty disk, which might replace any server in a bucket. */

@@ -68,11 +68,21 @@ export function deletedIn(block: HistoryBlock, deletions: readonly Deletion[], s
     const range = overlap(deletion, rangeOf(block))
     const isOwn = isOwnerOf(block, deletion, shownAs)
     if (range === null || !(isOwn || deletion.ofAllServers)) return []
-    const exempt = exemptionsFrom(deletion.id, block)
+    const isOfPartner = isOwn && !isOwnerOf(block, deletion, [])
+    const exempt = [...exemptionsFrom(deletion.id, block), ...(isOfPartner ? rewrittenAfter(deletion, block, deletions) : [])]
     const ranges = difference([range], resolutionMs === 0 ? exempt : withoutSeams(exempt))
     return [{ matches: seriesTest(deletion, isOwn ? [] : block.labels), ranges: resolutionMs === 0 ? ranges : ranges.map(widened) }]
   })
   return applying.length === 0 ? null : (labels) => applying.flatMap(({ matches, ranges }) => (matches(labels) ? ranges : []))
+}
+
+/** A pair gets each deletion twice. What a replica has written after the later request is also newer than the earlier one. */
+function rewrittenAfter({ id, matchers }: Deletion, { exemptions = [] }: HistoryBlock, deletions: readonly Deletion[]): Exemption[] {
+  return exemptions.flatMap((exemption) => {
+    const later = exemption.id > id ? deletions.find((one) => one.id === exemption.id) : undefined
+    const range = later !== undefined && JSON.stringify(later.matchers) === JSON.stringify(matchers) ? overlap(later, exemption) : null
+    return range === null ? [] : [{ id, ...range }]
+  })
 }
 
 function isOwnerOf({ labels, sharedBy }: HistoryBlock, { id, owner, isInherited }: Deletion, shownAs: readonly Labels[]): boolean {

@@ -20,6 +20,7 @@ import { Maintenance, type HaltedBlocks, type MaintenanceOptions } from './maint
 import { groupsOf, overlaps } from './overview.ts'
 import { Uploader } from './uploader.ts'
 import { prepareUpload, type CollectedWindow } from './window.ts'
+import { holdersOf } from './identity/claims.ts'
 import { HistoryReader } from './reader.ts'
 import type { Reading, ReadScope, Unlisted } from './reading.ts'
 import { kindOf, type HistoryIdentity, type SourceExtent } from './sources.ts'
@@ -85,6 +86,8 @@ export type HistoryStatus = Readonly<{
   /** The bucket's deletions that are meant for the storage's samples, and those for which that is not proven yet. */
   deletions: readonly Deletion[]
   unprovenDeletions: readonly Deletion[]
+  /** Those under its labels from before they were reused, or while they are another server's. */
+  unrelatedDeletions: readonly Deletion[]
   /** Those of its replicas. */
   partnerDeletions: readonly Deletion[]
   unlisted: readonly Unlisted[]
@@ -366,7 +369,7 @@ export class History {
       if (!logged.has(problem)) this.#deps.logger.warn({ problem }, 'a change of external labels needs a decision')
   }
 
-  #deletionsForStorage(): Pick<HistoryStatus, 'deletions' | 'unprovenDeletions'> {
+  #deletionsForStorage(): Pick<HistoryStatus, 'deletions' | 'unprovenDeletions' | 'unrelatedDeletions'> {
     const { state, deletionsUntilMs } = this.#standing
     const { deletions } = this.#catalog
     const own = deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels))
@@ -376,7 +379,10 @@ export class History {
     const { due = [], later = [] } = Object.groupBy(proven, ({ id }) =>
       deletionsUntilMs === null || ulidTimeMs(id) <= deletionsUntilMs ? 'due' : 'later',
     )
-    return { deletions: due, unprovenDeletions: state === 'refused' ? [] : [...later, ...unproven] }
+    if (state === 'refused') return { deletions: due, unprovenDeletions: [], unrelatedDeletions: own }
+    const reusedMs = holdersOf(this.#identity.externalLabels, this.#listed.claims)[0]?.reusedMs ?? 0
+    const unrelatedDeletions = own.filter(({ id }) => ulidTimeMs(id) <= reusedMs)
+    return { deletions: due, unprovenDeletions: [...later, ...unproven], unrelatedDeletions }
   }
 
   #labelProblems(): string[] {

@@ -46,7 +46,8 @@ import { BucketRepair } from '../replication/repair/bucket-repair.ts'
 import type { MaintenanceOptions } from '../history/maintenance.ts'
 import { readLedgers, requestsOf } from '../storage/shared/ledger.ts'
 import { readOrigin } from '../storage/shared/origin-file.ts'
-import { unknownOriginOf } from '../data-directory/origin.ts'
+import { watchNewSamples } from '../history/service/new-samples.ts'
+import { isRestoredBackup, unknownOriginOf } from '../data-directory/origin.ts'
 import { hasHead } from '../tsdb/wal-import/import-head.ts'
 import { isRefusal } from '../history/buckets/bucket.ts'
 
@@ -178,15 +179,18 @@ export async function openHistory(
   }
   const writer = { seed: randomId(ports.random), hive: membership?.table.hive ?? '', node: membership?.number ?? 0 }
   const claim = { ...writer, renewEveryMs, origin }
-  const hasSamples = member === null ? newestMs > -Infinity : hasHead(disk, dataDirectory) || (await hasForeignBlocks(storage))
-  const unknownOrigin = unknownOriginOf({ disk, dataDirectory }, { hasSamples, isInHive: member !== null })
+  const isAlone = membership === null || membership.table.nodes.length === 1
+  const hasSamples =
+    hasHead(disk, dataDirectory) || (isAlone ? (await newestSampleMs(storage)) > -Infinity : await hasForeignBlocks(storage))
+  const unknownOrigin = unknownOriginOf({ disk, dataDirectory }, { hasSamples, isInHive: member !== null, isAlone })
+  const oldestWrittenMs = member ? async () => Infinity : await watchNewSamples(storage.workers, isRestoredBackup({ disk, dataDirectory }))
   const ledger = await readLedgers(storage.workers)
   // The first check of the claim must know which deletions are the storage's own
   const deletions = requestsOf(ledger).map((one) => ({ ...one, owner: one.owner ?? externalLabels, isInherited: one.isInherited === true }))
   const client = new HistoryClient({ entry: historyWorker, ...ports, setup: { ...setupOf(settings, storage, options), claim, deletions } })
   try {
     await firstList(client, directory, ports)
-    const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin }
+    const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, restore: { unknownOrigin, oldestWrittenMs } }
     return await startParts(settings, storage, ports, member, opened)
   } catch (thrown) {
     // This gives up the claim. Otherwise the next start would wait for minutes, to rule out that this server is still running
@@ -203,7 +207,7 @@ type Opened = Readonly<{
   downtime: ReturnType<typeof downtimeOf>
   ledger: Awaited<ReturnType<typeof readLedgers>>
   origin: ReturnType<typeof readOrigin>
-  unknownOrigin: DeletingDependencies['unknownOrigin']
+  restore: Pick<DeletingDependencies, 'unknownOrigin' | 'oldestWrittenMs'>
 }>
 
 /** Starts the parts of the main thread that upload, delete, repair and query. */
@@ -212,7 +216,7 @@ async function startParts(
   storage: Storage,
   ports: HistoryPorts,
   member: HistoryOfHive | null,
-  { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin }: Opened,
+  { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, restore }: Opened,
 ): Promise<ServerHistory> {
   const { disk, clock, logger } = ports
   const membership = member?.hive.membership ?? null
@@ -245,7 +249,7 @@ async function startParts(
     ...shared,
     ...localDeletions(storage, member, clock),
     renewEveryMs,
-    unknownOrigin,
+    ...restore,
     ofAllServers: flags['history.delete-other-servers'],
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),

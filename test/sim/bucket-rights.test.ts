@@ -1,10 +1,13 @@
 // Buckets that refuse some requests or are down, and servers that follow another one under its labels.
 import { describe, expect, it } from 'vitest'
+import { silentLogger } from '../../src/base/logger.ts'
 import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
+import { originOf } from '../../src/data-directory/origin.ts'
+import { repeatMissedDeletions } from '../../src/server/hive/missed-deletions.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped, together } from '../support/buckets/scraped.ts'
-import { reloadLabels } from '../support/buckets/servers.ts'
+import { BucketServer, reloadLabels } from '../support/buckets/servers.ts'
 
 const [eu, us] = [{ cluster: 'eu' }, { cluster: 'us' }]
 const start = (store = newStore()) => Scraped.server(store, { retentionMs: 4 * hour, maxBlockMs: 2 * hour })
@@ -152,4 +155,73 @@ it('labels that a running server has given up can be released for a new one', as
   await together([first, second], 3)
   for (const server of [first, second]) await expectUploads(server)
   expect([await first.ruleCount('b'), await first.problems(), await second.problems()]).toEqual([[first.written], [], []])
+})
+
+it('a server that moves to released labels keeps the samples that their last owner has deleted', async () => {
+  const trial = await start()
+  const real = await new Scraped(trial.system.on(trial.store.sharedWith(us))).startOn([])
+  await together([trial, real], 1)
+  await trial.delete('b')
+  await trial.system.stop()
+  await real.runTool(releaseLabels, { label: eu })
+  await reloadLabels(real.system, eu)
+  await real.scrape(0.5)
+  expect([await real.localCount('b'), await real.count('b')]).toEqual([real.written, [real.written]])
+  expect(real.system.log.join()).toContain('send delete_series again')
+})
+
+it('a later pod shows the samples that both replicas have deleted and written again', async () => {
+  const flags = ['--query.replica-label=pod']
+  const first = await start(newStore().sharedWith({ ...eu, pod: 'a' }, flags))
+  const podOf = (pod) => new Scraped(first.system.on(first.store.sharedWith({ ...eu, pod }, flags))).startOn([])
+  const pair = [first, await podOf('b')]
+  await together(pair, 0.5)
+  for (const server of pair) await server.delete('b')
+  for (const server of pair) await server.append(first.startMs + 60_000)
+  await together(pair, 2)
+  expect(await (await podOf('c')).countOf(`b[30d] @ ${first.startMs / 1000 + 3000}`)).toEqual([1])
+})
+
+it('a repeated deletion spares what a restored backup has got while the bucket was down', async () => {
+  const server = await start()
+  await server.scrape(1)
+  const backup = await server.system.snapshot()
+  await server.delete('b')
+  await server.system.stop()
+  server.store.isAway = true
+  await server.system.restore(backup)
+  await server.append(server.times.at(-1) + 60_000)
+  await server.system.crash()
+  server.store.isAway = false
+  await server.scrape(0.5)
+  expect([await server.localCount('b'), await server.count('b')]).toEqual([3, [3]])
+  expect(server.system.log.join()).toContain('send delete_series again')
+})
+
+it('a backup that joins a hive repeats only the deletions since it was made, also after a change of labels', async () => {
+  const server = await start()
+  const { clock } = server.system.world
+  await server.scrape(0.25)
+  await server.delete('b')
+  await reloadLabels(server.system, us)
+  await server.scrape(0.25)
+  await server.delete('b')
+  const origin = await server.run(originOf({ disk: server.node.disk, dataDirectory: '/data', clock }, server.node.storage.holders))
+  await server.delete('a')
+  const repeated = []
+  const appender = { appendDeletion: async ({ matchers }) => repeated.push(matchers[0].value) }
+  const { settings, disk } = server.store
+  await repeatMissedDeletions({ origin, appender, externalLabels: origin.labels }, settings, { disk, clock, logger: silentLogger })
+  expect(repeated).toEqual(['a'])
+})
+
+it('a deletion on a trial spares the samples of a server without a bucket that becomes a hive', async () => {
+  const trial = await Scraped.hive()
+  const real = new Scraped(Object.assign(new BucketServer(newStore(), trial.nowMs - hour, { shards: 2 }), { hasBucket: false }))
+  await real.startOn([])
+  await real.append()
+  await trial.delete('b')
+  await trial.system.restore(await real.system.snapshot(true))
+  await trial.scrape(1)
+  expect(await trial.count('b')).toEqual([trial.written + 1])
 })

@@ -224,7 +224,9 @@ export class Claimant {
         unnamedMs: knownMs === 0 && !hasBlocks(labels, history.listed!) ? renewedMs : 0,
       })
     const token = this.#identity.newToken(seed, history.listed!.claims)
-    const claim = { labels, id, hive, node, term, token, renewedMs, isStopped, isReleased: false, replaced }
+    const isReuse = known !== '' && rivals.some((rival) => rival.isReleased && familyOf(rival.id) !== familyOf(known))
+    const reusedMs = isReuse ? renewedMs : (holders.all[0]?.reusedMs ?? 0)
+    const claim = { labels, id, hive, node, term, token, renewedMs, isStopped, isReleased: false, replaced, reusedMs }
     if (this.#failure === '') await this.#putClaim(claim).catch((thrown: unknown) => (this.#failure = messageOf(thrown)))
     if (rename) await this.#putRename(rename)
     // Its token stays, because the original of a copy must still recognize it

@@ -5,7 +5,7 @@
 //
 // Each node of a hive has its own object, so no two processes of one storage write the same key, and no conditional write is needed.
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
-import { count, flag, integer, list, object, text } from '../../base/shape.ts'
+import { count, flag, integer, list, object, text, withDefault } from '../../base/shape.ts'
 import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { isDamage } from '../../tsdb/block/corrupt.ts'
 import { ulidFrom } from '../../tsdb/block/ulid.ts'
@@ -30,6 +30,8 @@ export type Claim = Readonly<{
   isReleased: boolean
   /** The last tokens of earlier holders. One that returns finds its token here, and so knows that it was replaced. */
   replaced: readonly string[]
+  /** When the labels last passed to an unrelated storage, for whose samples no earlier deletion was meant. Release 0.5 drops it. */
+  reusedMs?: number
 }>
 
 export const claimsPrefix = 'promhive/claims/'
@@ -49,6 +51,7 @@ export const decodeClaim = recordDecoder<Claim>(
     isStopped: flag,
     isReleased: flag,
     replaced: list(text),
+    reusedMs: withDefault(integer, 0),
   }),
 )
 

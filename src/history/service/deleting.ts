@@ -18,6 +18,7 @@ import { olderDeletions, recordOlderDeletions } from './older-deletions.ts'
 /** Nothing shows that the storage's samples come from the server that had its labels before, as in the directory of a Prometheus. */
 export type UnknownOrigin = Readonly<{
   hasSamples: boolean
+  isInHive: boolean
   /** Records that further deletions under these labels are the storage's own. */
   settle: () => void
 }>
@@ -41,11 +42,14 @@ export type DeletingDependencies = Readonly<{
   ledger: () => Promise<readonly BatchDeletion[]>
   /** Resolves when all shards have applied it. */
   append: (deletion: BatchDeletion) => Promise<unknown>
+  /** No sample that was written since the restore is older than this. */
+  oldestWrittenMs: () => Promise<number>
   /** In a hive: the fields of a deletion that name foreign blocks. */
   presentBlocks: () => Promise<Partial<BatchDeletion> | undefined>
 }>
 
 const pollsPerRenewal = 10
+const filesOf = (deletions: readonly Deletion[]): string => deletions.map(({ id }) => `${deletionsPrefix}${id}.json`).join(', ')
 const appliedMessage = 'The deletions in the bucket are applied to the storage'
 
 export class Deleting {
@@ -106,40 +110,64 @@ export class Deleting {
     return missingFrom(this.#deps.state.deletions, deletions)
   }
 
-  /**
-   * Enters the deletions of earlier servers in the ledger of a storage of unknown origin, without applying them. Its samples then count as
-   * written after them: they stay, and are exempt from them in the bucket.
-   */
+  /** Keeps the deletions of earlier servers from a storage of unknown origin. */
   async skipUnrelated(): Promise<void> {
     if (this.#unknownOrigin === null) return
-    const { logger, status, list, append } = this.#deps
+    const { logger, status, list, state } = this.#deps
+    const { hasSamples, isInHive, settle } = this.#unknownOrigin
     // Until the labels are this server's, the earlier one may store more deletions
     const isFinal = ['held', 'unclaimed'].includes(status().standing.state)
     if (isFinal && this.#hasWaited) await list()
     this.#hasWaited = true
-    const { deletions, unprovenDeletions, partnerDeletions } = status()
-    const own = this.#missed([...deletions, ...unprovenDeletions])
-    const skipped = [...own, ...this.#deps.state.unapplied(partnerDeletions)].map((one) => ({ ...one, isInherited: true }))
-    for (const deletion of skipped) await append(recordOnly(deletion))
-    await this.#adopt(skipped)
-    if (own.length > 0 && this.#unknownOrigin.hasSamples)
-      logger.warn(
-        { files: own.map(({ id }) => `${deletionsPrefix}${id}.json`).join(', ') },
-        'Deletions in the bucket are not applied to local samples, which may come from another server: send delete_series again if they should be',
-      )
+    const { deletions, unprovenDeletions, unrelatedDeletions, partnerDeletions } = status()
+    // While this node is refused, an empty one may take the claim for the hive, and would repeat the deletions
+    const own = this.#missed([...new Set([...deletions, ...unprovenDeletions, ...(isInHive ? unrelatedDeletions : [])])])
+    await this.#skip([...own, ...state.unapplied(partnerDeletions)])
+    if (hasSamples) this.#reportSkipped(own)
     else if (own.length > 0) logger.info({ deletions: own.length }, appliedMessage)
     if (!isFinal) return
-    this.#unknownOrigin.settle()
+    settle()
     this.#unknownOrigin = null
+  }
+
+  /** Enters deletions in the ledger without applying them. Local samples then count as written later, and are exempt in the bucket. */
+  async #skip(deletions: readonly Deletion[]): Promise<void> {
+    const skipped = deletions.map((one) => ({ ...one, isInherited: true }))
+    for (const deletion of skipped) await this.#deps.append(recordOnly(deletion))
+    await this.#adopt(skipped)
+  }
+
+  #reportSkipped(deletions: readonly Deletion[]): void {
+    if (deletions.length === 0) return
+    this.#deps.logger.warn(
+      { files: filesOf(deletions) },
+      'Deletions in the bucket are not applied to local samples, which may come from another server: send delete_series again if they should be',
+    )
+  }
+
+  /** The storage knows only how old its new samples are at most, so the repeat ends there, and the operator decides about the rest. */
+  async #repeat(deletion: Deletion): Promise<void> {
+    const { logger, append, presentBlocks, oldestWrittenMs } = this.#deps
+    const { matchers, ...request } = deletion
+    const [startMs, endMs] = [request.startMs, Math.min(request.endMs, (await oldestWrittenMs()) - 1)]
+    if (endMs < request.endMs)
+      logger.warn(
+        { file: filesOf([deletion]), start: Math.max(startMs, endMs + 1) / 1000, end: request.endMs / 1000 },
+        'A deletion in the bucket covers times that were written since the restore: they are kept unless you send delete_series again',
+      )
+    await append(startMs > endMs ? recordOnly(deletion) : { matchers, startMs, endMs, ...(await presentBlocks()), request, isRepeat: true })
   }
 
   /** Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket. */
   async repeatMissed(): Promise<void> {
-    const { state, logger, announce, ledger, append, presentBlocks, status } = this.#deps
+    const { state, logger, announce, ledger, append, status } = this.#deps
     await this.#adopt(requestsOf(await ledger()))
     await recordOlderDeletions(state, append)
     await this.skipUnrelated()
-    const { deletions } = status()
+    const { deletions, unrelatedDeletions } = status()
+    const unrelated = this.#missed(deletions).filter(({ id }) => unrelatedDeletions.some((one) => one.id === id))
+    await this.#skip(unrelated)
+    this.#reportSkipped(unrelated)
     const missed = this.#missed(deletions)
     // The ledger drops implied deletions, but uploads need exemptions from them too
     await this.#adopt(deletions.filter((deletion) => !missed.includes(deletion)))
@@ -147,8 +175,7 @@ export class Deleting {
     // The storage also loses samples that were written after a deletion, which only the bucket can tell apart
     state.record(state.target, doubted(state.coverage, missed))
     await announce()
-    for (const { matchers, ...request } of missed)
-      await append({ matchers, startMs: request.startMs, endMs: request.endMs, ...(await presentBlocks()), request, isRepeat: true })
+    for (const deletion of missed) await this.#repeat(deletion)
     await this.#adopt(missed)
     await announce()
     logger.info({ deletions: missed.length }, appliedMessage)

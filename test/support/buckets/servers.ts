@@ -137,8 +137,8 @@ export class BucketServer {
     return new BucketServer(store, this.world.clock.nowMs(), this.world.options)
   }
 
-  snapshot() {
-    return snapshotOf(this.world, this.nodes[0], false)
+  snapshot(isForHive = false) {
+    return snapshotOf(this.world, this.nodes[0], isForHive)
   }
 
   /** Continues on a new disk that has only these files. */
