@@ -171,6 +171,7 @@ it('shows what suppresses an alert, also after a reload and a sweep, until all a
   await clock.advance(10_000)
   expect(manager.suppressionOf(down)).toEqual(inhibited)
   manager.discard()
+  expect(manager.groups()).toEqual([])
   const id = await manager.silences.set(draft(clock))
   expect([manager.suppressionOf(down), manager.retained()]).toEqual([{ silencedBy: [id], inhibitedBy: [] }, []])
 })

@@ -1,11 +1,13 @@
 // When an embedded Alertmanager trusts its alerts, and when its turn comes.
 import { expect, it, vi } from 'vitest'
 import { EmbeddedPeer } from '../../../actors/alertmanager/embedded-peer.ts'
+import { confirmationMsMax } from '../../../src/alerting/notifying/unconfirmed.ts'
 import { lonePeer } from '../../../src/alerting/shared-state.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { memoryHive, numberSet } from '../../support/hive/state-peers.ts'
+import { metricValues } from '../../support/observed.ts'
 
 function start({ clock, hives }, index, more = {}) {
   const alerts = Object.assign(numberSet(), { renew: vi.fn(), endExpired: vi.fn(), close: vi.fn(() => clock.sleep(100)) })
@@ -114,4 +116,29 @@ it('closes the links, then the alerts, and stops polling', async () => {
   await world.clock.advance(10_000)
   peer.rulesStarted(5_000)
   expect([await closed, alerts.endExpired.mock.calls.length]).toEqual([1_002_100, 1])
+})
+
+it.each([
+  [60_000, false],
+  [60_001, true],
+])('stored alerts await confirmation after the start, and after a stall of %i ms: %s', async (stallMs, awaits) => {
+  const world = memoryHive(0)
+  const { peer } = start(world, 0)
+  peer.rulesStarted(5_000)
+  expect(peer.resumedMs).toBe(world.clock.nowMs())
+  await world.clock.advance(confirmationMsMax)
+  expect(peer.resumedMs).toBeUndefined()
+  suspend(world.clock, stallMs)
+  await peer.settled
+  expect(peer.resumedMs).toBe(awaits ? world.clock.nowMs() : undefined)
+})
+
+it.each([
+  [1, lonePeer, 1],
+  [0, lonePeer, undefined],
+  [1, { ...lonePeer }, undefined],
+])('has the metrics of a cluster only in a hive without gossip: %#', async (nodes, gossip, members) => {
+  const metrics = new MetricsRegistry()
+  start(memoryHive(nodes), 0, { gossip, metrics })
+  expect((await metricValues(metrics)).alertmanager_cluster_members).toBe(members)
 })

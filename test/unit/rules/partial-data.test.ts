@@ -64,3 +64,38 @@ it('alerts neither end nor begin by what is missing, and are sent again', async 
   expect(states()).toEqual(['a firing', 'b firing'])
   expect(await evaluate(['b'])).toEqual(['a is over', 'b fires'])
 })
+
+// Whether the expression is sure by itself, above a threshold, and below one
+it.each([
+  [
+    ['+a', '-a', 'a + b', 'group(max(a))', 'a and max(b)', 'avg_over_time(a[1m:])'],
+    [true, true, true],
+  ],
+  [
+    ['max(a)', '+max(a)', '-min(a)', 'count(min(a))', 'max(max(a))', 'max(a) and b', '1 < max(a)', 'max(a) >= min(b)', 'min(a) <= bool 1'],
+    [true, true, false],
+  ],
+  [
+    ['min(a)', '-max(a)', 'min(min(a))', '1 > min(a)', 'min(a) <= 1'],
+    [true, false, true],
+  ],
+  [
+    ['(a or b)', 'a or ignoring () b'],
+    [true, false, false],
+  ],
+  [
+    ['a or on () b', 'a or ignoring (l) b', 'sum(a) or b', 'a or sum(b)', 'a unless b', 'a and sum(b)', 'sum(a) > bool 1'],
+    [false, false, false],
+  ],
+  [
+    ['max(min(a))', 'min(max(a))', 'group(sum(a))', 'abs(max(a))', 'avg_over_time(max(a)[1m:])', 'min(a) == 1', '1 > max(a)', '1 < min(a)'],
+    [false, false, false],
+  ],
+  [
+    ['a + fill_left (0) b', 'a + fill_right (0) b'],
+    [false, false, false],
+  ],
+])('%j are sure: %j', (texts, expected) => {
+  const isSure = (text) => isSureWhereSeen(readExpression(text, features).expr)
+  for (const text of texts) expect([text, `(${text}) > 5`, `(${text}) < 5`].map(isSure), text).toEqual(expected)
+})

@@ -109,3 +109,12 @@ it.each([
   await clock.advance(1_000)
   expect([await published(), checks.marked(group, group), lines]).toEqual([{}, group, []])
 })
+
+it('a round checks what is due within half a round, the most overdue first', async () => {
+  const { clock, check } = start(groupOf(['a', 'b', 'c']))
+  await clock.advance(12_000)
+  const watches = [...check.mock.contexts]
+  for (const [i, dueMs] of [13_501, 13_500, 13_000].entries()) watches[i].dueMs = dueMs
+  await clock.advance(1_000)
+  expect(check.mock.contexts.slice(3)).toEqual([watches[2], watches[1]])
+})

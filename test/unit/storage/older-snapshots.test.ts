@@ -34,9 +34,10 @@ it.each([
   ['one that lacks a deletion', { deletedUntil: 4 }, [3], 'aside', ['warn']],
   ['one with a deletion in a new log', { deletedUntil: 1, log: logOf(2, 9) }, [3], 'aside', ['warn']],
   ['one with a damaged manifest', { damaged: 'manifest' }, [3], 'aside', ['warn']],
+  ['one with damaged progress of release 0.3', { progress: '{' }, [3], 'aside', ['warn']],
   ['one that really is damaged', { damaged: `damaged-${nameOf(2)}` }, ['renamed', 3], null, []],
   ['one on a full disk', { isFull: true }, ['renamed', 3], null, ['error']],
-])('%s', async (_, { renamed = [2], log = null, deletedUntil = 0, damaged, isFull, forgetsChunks }, files, block, levels) => {
+])('%s', async (_, { renamed = [2], log = null, deletedUntil = 0, damaged, progress, isFull, forgetsChunks }, files, block, levels) => {
   const { disk, clock, shard, snapshots } = startParts()
   for (const timeMs of [1, 2, 3]) {
     applyNext(shard, { names: timeMs === 1 ? ['a'] : [], samples: [[0, timeMs]] })
@@ -45,6 +46,7 @@ it.each([
   for (const name of renamed.map(nameOf)) disk.rename(`${directory}/${name}`, `${directory}/damaged-${name}`)
   writeManifest(disk, directory, { ...emptyManifest, deletedUntil })
   if (damaged) disk.damage(`${directory}/${damaged}`, 20, Uint8Array.of(7, 7, 7))
+  if (progress) disk.write(`${directory}/deletions`, Buffer.from(progress))
   if (isFull) disk.setFree(0)
 
   const lines = []

@@ -143,3 +143,73 @@ it('blocks of the same name get the same foreign name only if their contents are
   })
   expect([same === first, other === first]).toEqual([true, false])
 })
+
+it.each([
+  [99, false],
+  [100, true],
+])('lists and selects the series of its shards up to %i: %s', (endMs, isFound) => {
+  const { blocks, shards, add } = start()
+  const [own, , foreign] = [add('a', 0), add('b', 1), add('f', null, { minTime: 500 })]
+  shards.delete(1)
+  const [counts, selectors] = [[], [[compileMatcher({ name: 'i', kind: '=', value: '3' })]]]
+  const lengths = [[], selectors].map((some) => [...blocks.labelValues('i', some, 0, endMs, (count) => counts.push(count))].length)
+  blocks.selectEach(selectors, 0, endMs, (set) => counts.push(set.length))
+  expect([lengths, counts]).toEqual(
+    isFound
+      ? [
+          [16, 1],
+          [16, 1],
+        ]
+      : [[0, 0], []],
+  )
+  expect([blocks.metas(null).map(({ ulid }) => ulid), blocks.parts().length]).toEqual([[own, foreign], 2])
+})
+
+it.each([false, true])('an abandoned shard leaves foreign and damaged blocks, and its own if asked to: %s', (keepsFiles) => {
+  const { disk, blocks, stored, manifests, add } = start()
+  const [own, damaged, ...others] = [add('a', 0), add('d', 0), add('b', 1), add('f', null)]
+  stored[0].losses.push({ block: damaged })
+  blocks.abandon(0, keepsFiles)
+  expect(disk.list('/data')).toEqual([...(keepsFiles ? [own] : []), ...others, `damaged-${damaged}`].sort())
+  expect([blocks.all().length, manifests.close.mock.calls]).toEqual([1, [[0]]])
+})
+
+it.each([false, true])('deletes a damaged block only if it has expired: %s', (isExpired) => {
+  const { disk, blocks, add } = start()
+  const ulid = add('a', 0)
+  const block = Object.defineProperty(blocks.get(ulid), 'isDamaged', { value: true })
+  if (isExpired) blocks.drop([ulid], 'time')
+  else blocks.remove(block)
+  expect(disk.list('/data')).toEqual(isExpired ? [] : [`damaged-${ulid}`])
+})
+
+it.each([false, true])('removes empty blocks, and the sources of a compaction unless its result is damaged: %s', (isDamaged) => {
+  const { disk, blocks, manifests, write } = start()
+  const [intact, broken, unrelated] = [write('a', 0), write('b', 0), write('c', 0), write('empty', 0, { deletable: true })]
+  for (const ulid of [broken, unrelated]) disk.remove(`/data/${ulid}/index`)
+  const result = write('r', 0, { parents: [intact, broken].map((ulid) => ({ ulid, minTime: 100, maxTime: 200 })) })
+  manifests.losses.push({ block: isDamaged ? result : unrelated })
+  blocks.reload()
+  expect([disk.list('/data'), blocks.broken.size]).toEqual([
+    [result, unrelated, ...(isDamaged ? [intact, broken] : [])].sort(),
+    isDamaged ? 2 : 1,
+  ])
+})
+
+it.each([
+  [0, 0],
+  [1, null],
+])('worker %i follows a block of shard %s that is repaired, reopened and removed', (worker, shard) => {
+  const { disk, blocks, metrics, onChange, write } = start(worker)
+  const ulid = write('a', shard)
+  const reloaded = () => (blocks.reload(), [blocks.parts().length, blocks.broken.size])
+  disk.rename(`/data/${ulid}/meta.json`, '/meta.json')
+  expect(reloaded()).toEqual([0, 1])
+  disk.rename('/meta.json', `/data/${ulid}/meta.json`)
+  expect([reloaded(), reloaded(), blocks.onDisk().length, onChange.mock.calls.length, metrics.reloads]).toEqual([[1, 0], [1, 0], 1, 1, 3])
+  const [before] = blocks.all()
+  blocks.reopen(ulid)
+  expect([blocks.isOpen(before), blocks.parts().length]).toEqual([false, 1])
+  disk.remove(`/data/${ulid}`)
+  expect([blocks.onDisk().length, reloaded()]).toEqual([shard === null ? 0 : 1, [0, 0]])
+})

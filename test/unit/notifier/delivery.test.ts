@@ -1,0 +1,97 @@
+// What the notifier counts, keeps over reloads, and closes. Requests take 500 ms.
+import { expect, it, vi } from 'vitest'
+import { Notifier } from '../../../actors/notifier/notifier.ts'
+import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
+import { defaultAlertmanagerOptions, defaultNotifierFlags } from '../../support/default-options.ts'
+import { loggerInto, metricValues } from '../../support/observed.ts'
+import { testRuntime } from '../../support/runtime.ts'
+
+const alert = { labels: ['alertname', 'A'], annotations: [], startsAtMs: 1, endsAtMs: 2, generatorUrl: '' }
+const url = 'http://am/api/v2/alerts'
+
+function start(status = 200, flags = {}) {
+  const [clock, metrics, lines, own] = [simulatedClock(), new MetricsRegistry(), [], vi.fn()]
+  const client = { request: vi.fn(() => clock.sleep(500).then(() => ({ status }))), close: vi.fn(() => clock.sleep(100)) }
+  const notifier = new Notifier({
+    clock,
+    metrics,
+    own,
+    runtime: testRuntime(clock),
+    http: { client: () => client },
+    logger: loggerInto(lines),
+    flags: { ...defaultNotifierFlags, ...flags },
+    compileRelabel: () => (labels) => (labels.includes('dropped') ? null : labels),
+  })
+  const apply = (...keys) =>
+    notifier.apply({
+      alertmanagers: keys.map((key) => ({ ...defaultAlertmanagerOptions, key })),
+      alertRelabelConfigs: [],
+      externalLabels: [],
+    })
+  const discover = (key, ...hosts) =>
+    notifier.setTargets(key, [{ source: 's', labels: [], targets: hosts.map((host) => ['__address__', host]) }])
+  apply('a')
+  discover('a', 'am')
+  return { notifier, clock, client, lines, own, apply, discover, values: () => metricValues(metrics, 'prometheus_notifications_') }
+}
+
+it.each([
+  [199, 1],
+  [200, 0],
+  [299, 0],
+  [300, 1],
+])('the status %i counts as %i errors', async (status, errors) => {
+  const { notifier, clock, lines, values } = start(status)
+  await clock.advance(1_000)
+  notifier.send([alert])
+  await clock.advance(500)
+  expect(await values()).toMatchObject({
+    [`errors_total ${url}`]: errors,
+    [`dropped_total ${url}`]: errors,
+    [`sent_total ${url}`]: 1 - errors,
+    [`queue_length ${url}`]: 0,
+    ...(errors === 0 && { [`latency_seconds_sum ${url}`]: 0.5 }),
+  })
+  expect(lines).toHaveLength(errors)
+})
+
+it('only the own Alertmanager gets expired alerts, and none gets dropped ones', async () => {
+  const { notifier, clock, client, own } = start()
+  for (const more of [{ hasExpired: true }, { labels: ['alertname', 'dropped'] }]) notifier.send([{ ...alert, ...more }])
+  await clock.advance(1)
+  expect([own.mock.calls.length, client.request.mock.calls.length]).toEqual([1, 0])
+})
+
+it('equal entries have their own targets, whose metrics stay while any of them has the URL', async () => {
+  const { notifier, clock, client, apply, discover, values } = start()
+  const state = () =>
+    clock
+      .advance(100)
+      .then(values)
+      .then((all) => [all.alertmanagers_discovered, `sent_total ${url}` in all, client.close.mock.calls.length])
+  apply('a', 'b')
+  expect(await state()).toEqual([1, true, 0])
+  for (const key of ['b', 'unknown']) discover(key, 'am', 'dropped')
+  expect([await state(), notifier.alertmanagers().dropped.length, notifier.connections()[0].relabel]).toEqual([[2, true, 0], 1, null])
+  apply('a')
+  expect(await state()).toEqual([1, true, 1])
+  discover('a')
+  expect(await state()).toEqual([0, false, 1])
+})
+
+it.each([
+  [true, 1_100, [1]],
+  [false, 600, [1, 2]],
+])('a stop with draining: %s takes %i ms, and is final', async (drainOnShutdown, stopMs, dropped) => {
+  const { notifier, clock, lines, own, discover, values } = start(200, { drainOnShutdown, queueCapacity: 2 })
+  notifier.send([alert])
+  await clock.advance(1)
+  notifier.send([alert, alert, alert])
+  discover('a', 'am')
+  expect(await values()).toMatchObject({ [`queue_length ${url}`]: 2, [`dropped_total ${url}`]: 1 })
+  const stoppedMs = notifier.stop().then(() => clock.nowMs())
+  notifier.send([alert])
+  await clock.advance(2_000)
+  expect([await stoppedMs, lines.map(({ count }) => count), own.mock.calls.length]).toEqual([stopMs, dropped, 2])
+})
