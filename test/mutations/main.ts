@@ -15,6 +15,8 @@ const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     tests: { type: 'string', multiple: true },
+    except: { type: 'string', multiple: true, default: [] },
+    'only-sample': { type: 'boolean', default: false },
     sample: { type: 'string' },
     seed: { type: 'string', default: '1' },
     jobs: { type: 'string', default: String(Math.min(8, availableParallelism())) },
@@ -35,7 +37,8 @@ function draw(paths: readonly string[], size: number) {
   const mutants: (Mutant & { isSampled: boolean })[] = []
   const register = (mutant) => {
     const isSampled = rng.chance(Math.min(1, size / total))
-    return isSampled || isGuard(mutant) ? mutants.push({ ...mutant, id: mutants.length, isSampled }) - 1 : -1
+    const isDrawn = isSampled || (isGuard(mutant) && !options['only-sample'])
+    return isDrawn ? mutants.push({ ...mutant, id: mutants.length, isSampled }) - 1 : -1
   }
   const sources = Object.fromEntries(paths.map((path) => [pathToFileURL(join(root, path)).href, instrument(path, read(path), register)]))
   return { total, mutants, program: { sources, mutants: mutants.length } }
@@ -84,7 +87,8 @@ function report(mutants, caught, reaching): boolean {
   return scoreOf(sampled) >= scoreMin && !survivors.some(isGuard)
 }
 
-const paths = find(positionals.length > 0 ? positionals : mutatedFiles)
+const excepted = find(options.except)
+const paths = find(positionals.length > 0 ? positionals : mutatedFiles).filter((path) => !excepted.includes(path))
 const { total, mutants, program } = draw(paths, Number(options.sample ?? Infinity))
 const files = find(options.tests ?? testFiles).filter((file) => ['quick', 'system'].includes(tierOf(file)) && loadsAny(file, paths))
 console.log(`${mutants.length} of ${total} mutants in ${paths.length} files; ${files.length} files of tests`)
