@@ -6,7 +6,7 @@ import { lonePeer } from '../../../src/alerting/shared-state.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
-import { labelsFromObject } from '../../../src/model/labels.ts'
+import { compareText, labelsFromObject } from '../../../src/model/labels.ts'
 import { momentOf } from '../../../src/model/moment.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { draft, openNotifications, openSilences } from '../../support/alertmanager/shared-state.ts'
@@ -186,7 +186,7 @@ it.each([
   const [group] = manager.groups()
   const flushed = Promise.all([manager.flushNow(group.key), manager.flushNow('unknown')])
   await clock.advance(10)
-  expect([await flushed, calls.toSorted(), manager.routeLabels(group), manager.mutedBy(group)]).toEqual([
+  expect([await flushed, calls.toSorted(compareText), manager.routeLabels(group), manager.mutedBy(group)]).toEqual([
     [true, false],
     ['file closed', 'next: 1'],
     labels,
@@ -201,7 +201,7 @@ it("a saved configuration gets its tenant's alerts, or all if it has no tenant, 
   manager.post([posted('A'), posted('A', { team: 'b' })])
   for (const owner of ['b', 'unknown']) manager.remove(owner)
   await clock.advance(2_000)
-  expect(calls.toSorted()).toEqual(['a: 1', 'b closed', 'file closed', 'file: 2', 'shared: 2'])
+  expect(calls.toSorted(compareText)).toEqual(['a: 1', 'b closed', 'file closed', 'file: 2', 'shared: 2'])
   expect([...manager.saved.keys()]).toEqual(['', 'a'])
   expect([[], ['team', 'a']].map((labels) => manager.routesOf(labels).map(({ receiver }) => receiver))).toEqual([
     ['file', 'shared'],

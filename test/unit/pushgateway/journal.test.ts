@@ -3,6 +3,7 @@ import { expect, it, vi } from 'vitest'
 import { readPushedText } from '../../../protocols/exposition/families.ts'
 import { readGob } from '../../../protocols/gob/gob-read.ts'
 import { seededRng } from '../../../src/base/rng.ts'
+import { compareText } from '../../../src/model/labels.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { groupKey } from '../../../src/pushgateway/grouping.ts'
 import { Persistence, readGroups, readVersionedGroups, writeGroups } from '../../../src/pushgateway/persistence.ts'
@@ -36,7 +37,7 @@ async function start(disk = simulatedDisk(seededRng(1)), isReplicated = false) {
     push,
     jobs: store.groups
       .map(({ labels }) => labels.get('job'))
-      .sort()
+      .sort(compareText)
       .join(''),
   }
 }
