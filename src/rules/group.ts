@@ -5,7 +5,6 @@ import type { Span } from '../base/span.ts'
 import { finishSteps } from '../base/steps.ts'
 import { pathOf } from '../base/url-path.ts'
 import type { AlertEvaluation, SentAlert } from './alerting-rule.ts'
-import { mayBeOutdated } from './confirmation.ts'
 import type { RuleEnvironment } from './environment.ts'
 import { clockSetMs, GroupRecords } from './group-records.ts'
 import { lastWrittenMs } from './last-slot.ts'
@@ -22,7 +21,7 @@ import { writeStale, type WrittenSeries } from './written-series.ts'
 import { restrictedTo } from './owner.ts'
 import { GroupQueries } from './group-queries.ts'
 import { GroupWrites } from './group-writes.ts'
-import { catchUpMs, warmUpMsMax, type WarmUp } from './warm-up.ts'
+import { GroupWarmUp } from './group-warm-up.ts'
 
 /** `file;name`: identifies a group in metrics, paging and reloads. */
 export function groupKey(group: Readonly<{ file: string; name: string }>): string {
@@ -54,6 +53,7 @@ export class GroupState {
   readonly #rules: readonly Rule[]
   readonly #writes: GroupWrites
   readonly #records: GroupRecords
+  readonly #warmUp: GroupWarmUp
   readonly #logger: Logger
   #stale: WrittenSeries[] = []
   #evaluationMs = 0
@@ -68,8 +68,6 @@ export class GroupState {
   readonly #searched = new Set<Rule>()
   /** Whether all shards responded in the last slot in which a heartbeat was evaluated. */
   #probe: Readonly<{ slotMs: number; canRead: boolean }> | null = null
-  /** The end of the last warm-up in which `hasMissed` has looked for samples. */
-  #checkedWarmUpMs = -Infinity
   #stopped = false
   readonly #abort = new AbortController()
 
@@ -89,6 +87,7 @@ export class GroupState {
     this.#logger = environment.logger.child({ file: options.file, group: options.name })
     this.#rules = rules
     this.#records = new GroupRecords(options, this.#rules, intervalMs, environment)
+    this.#warmUp = new GroupWarmUp({ rules, intervalMs, queryOffsetMs: () => this.#queryOffsetMs() }, this.#environment)
     this.#writes = new GroupWrites(environment.monotonicMs, environment.after)
     environment.metrics.addGroup(this.key, options.rules.length, intervalMs)
   }
@@ -319,8 +318,7 @@ export class GroupState {
       intervalMs: this.intervalMs,
       queryOffsetMs: this.#queryOffsetMs(),
       isSureWhereSeen,
-      keepsBeforeMs: this.#keepsBeforeMs(rule, slotMs),
-      mayBeOutdated: !rule.isHeartbeat && mayBeOutdated(slotMs - this.#queryOffsetMs(), this.intervalMs, this.#environment),
+      ...this.#warmUp.effectOn(rule, slotMs),
       limit: this.options.limit,
       externalLabels: settings.externalLabels,
       externalUrl: flags.externalUrl,
@@ -425,7 +423,7 @@ export class GroupState {
     if (slotMs > rule.loadedMs) rule.left = left
     if (left.size === 0 || this.#stopped) return
     // An alerting rule goes on writing the series of unknown alerts, but a recording rule may lack some during a warm-up
-    if (rule.alerting === null && this.#warmUpAt(slotMs) !== null) return
+    if (rule.alerting === null && this.#warmUp.at(slotMs) !== null) return
     const later = await endLeftSeries(rule, left, { sampleMs, intervalMs: this.intervalMs, select, appender, signal: this.#abort.signal })
     rule.left = rule.left.difference(left).union(later)
   }
@@ -450,49 +448,9 @@ export class GroupState {
     return (1000 * this.#rules.reduce((sum, { cost }) => sum + Math.sqrt(cost), 0)) / this.intervalMs
   }
 
-  #warmUpAt(slotMs: number): WarmUp | null {
-    return this.#environment.warmUpAt?.(slotMs - this.#queryOffsetMs()) ?? null
-  }
-
-  /** Alerts also stay for two intervals after their samples can be read again, until recording rules have caught up. */
-  #recoveredMs({ lackedMs }: Rule): number {
-    return lackedMs + Math.min(2 * this.intervalMs, warmUpMsMax)
-  }
-
-  #keepsBeforeMs(rule: Rule, slotMs: number): number | undefined {
-    const resumedMs = (this.#warmUpAt(slotMs)?.downtime.endMs ?? -Infinity) + this.#queryOffsetMs()
-    const beforeMs = Math.max(resumedMs, slotMs <= this.#recoveredMs(rule) ? rule.lackedMs + 1 : -Infinity)
-    return beforeMs === -Infinity ? undefined : beforeMs
-  }
-
-  /** When the group's alerts can end again, at the earliest; 0 if they can now. */
-  #warmUpUntilMs(): number {
-    const nowMs = this.#environment.nowMs()
-    const warmUp = this.#warmUpAt(nowMs)
-    const afterDowntimeMs = warmUp === null ? 0 : warmUp.untilMs === Infinity ? nowMs + warmUp.lengthMs : warmUp.untilMs
-    const untilMs = this.#rules
-      .filter(({ alerting, health }) => alerting !== null && health !== 'err')
-      .reduce((ms, rule) => Math.max(ms, afterDowntimeMs + this.#queryOffsetMs(), this.#recoveredMs(rule)), 0)
-    return untilMs > nowMs ? untilMs : 0
-  }
-
-  /**
-   * Whether the group must run now, because a downtime has left its last slot without samples, and alerts that read them would end before
-   * its next one. That is decided once, late in the warm-up, when there are new scrapes to read. Never rejects.
-   */
-  async hasMissed(lastSlotMs: number): Promise<boolean> {
-    const { selectLast, nowMs } = this.#environment
-    const warmUp = this.#warmUpAt(nowMs())
-    const range = { sinceMs: lastSlotMs - this.#queryOffsetMs(), untilMs: nowMs() - this.#queryOffsetMs() }
-    if (warmUp === null || warmUp.untilMs === this.#checkedWarmUpMs) return false
-    const scrapedMs = warmUp.untilMs - catchUpMs
-    if (range.untilMs < scrapedMs || this.#rules.every(({ alerting }) => alerting !== null)) return false
-    this.#checkedWarmUpMs = warmUp.untilMs
-    const isAffected = warmUp.downtime.startMs < range.sinceMs && range.sinceMs < scrapedMs
-    if (!isAffected || range.sinceMs + this.intervalMs < warmUp.untilMs) return false
-    // After such a gap, a slot before the new scrapes has only some of its series, for example no rates
-    if (warmUp.downtime.endMs - warmUp.downtime.startMs >= this.intervalMs) return true
-    return (await lastWrittenMs(this.#rules, range, selectLast, this.#abort.signal).catch(() => null)) === null
+  /** See GroupWarmUp. */
+  hasMissed(lastSlotMs: number): Promise<boolean> {
+    return this.#warmUp.hasMissed(lastSlotMs, this.#abort.signal)
   }
 
   #queryOffsetMs(): number {
@@ -585,7 +543,7 @@ export class GroupState {
   status(): RuleGroupStatus {
     const { name, file, limit, owner, saved } = this.options
     const pausedUntilMs = this.#environment.pausedUntilMs?.(this.options) ?? 0
-    const warmUpUntilMs = this.#warmUpUntilMs()
+    const warmUpUntilMs = this.#warmUp.untilMs()
     return {
       name,
       file,

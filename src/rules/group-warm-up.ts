@@ -1,0 +1,80 @@
+// What a warm-up (warm-up.ts) means for the rules of one group.
+import type { AlertEvaluation } from './alerting-rule.ts'
+import type { RuleEnvironment } from './environment.ts'
+import { lastWrittenMs } from './last-slot.ts'
+import type { Rule } from './rule-state.ts'
+import { catchUpMs, warmUpMarginMs, warmUpMsMax, type WarmUp } from './warm-up.ts'
+
+type Group = Readonly<{ rules: readonly Rule[]; intervalMs: number; queryOffsetMs: () => number }>
+
+export class GroupWarmUp {
+  readonly #group: Group
+  readonly #environment: RuleEnvironment
+  /** The end of the last warm-up for which `hasMissed` has decided. */
+  #decidedMs = -Infinity
+
+  constructor(group: Group, environment: RuleEnvironment) {
+    this.#group = group
+    this.#environment = environment
+  }
+
+  at(slotMs: number): WarmUp | null {
+    return this.#environment.warmUpAt?.(slotMs - this.#group.queryOffsetMs()) ?? null
+  }
+
+  effectOn(rule: Rule, slotMs: number): Pick<AlertEvaluation, 'keepsBeforeMs' | 'mayBeOutdated'> {
+    const [warmUp, offsetMs] = [this.at(slotMs), this.#group.queryOffsetMs()]
+    const resumedMs = (warmUp?.downtime.endMs ?? -Infinity) + offsetMs
+    const beforeMs = Math.max(resumedMs, slotMs <= this.#recoveredMs(rule) ? rule.lackedMs + 1 : -Infinity)
+    return {
+      keepsBeforeMs: beforeMs === -Infinity ? undefined : beforeMs,
+      mayBeOutdated: warmUp !== null && !rule.isHeartbeat && this.#mayBeOutdated(warmUp, slotMs - offsetMs),
+    }
+  }
+
+  /** Alerts also stay for two intervals after their samples can be read again, until recording rules have caught up. */
+  #recoveredMs({ lackedMs }: Rule): number {
+    return lackedMs + Math.min(2 * this.#group.intervalMs, warmUpMsMax)
+  }
+
+  /**
+   * The embedded Alertmanager pages a stored alert that was muted only when its rule has confirmed it. After a short downtime, the first
+   * results still show the samples from before it, and so confirm nothing. A page may be waiting, so that lasts at most two evaluations.
+   */
+  #mayBeOutdated({ downtime: { startMs, endMs }, untilMs }: WarmUp, timeMs: number): boolean {
+    const { lookbackMs = 0, ownAlertmanager } = this.#environment
+    const currentMs = Math.min(startMs + lookbackMs, endMs + 2 * this.#group.intervalMs, untilMs - warmUpMarginMs)
+    return ownAlertmanager !== undefined && timeMs < currentMs
+  }
+
+  /** When the group's alerts can end again, at the earliest; 0 if they can now. */
+  untilMs(): number {
+    const { rules, queryOffsetMs } = this.#group
+    const nowMs = this.#environment.nowMs()
+    const warmUp = this.at(nowMs)
+    const afterDowntimeMs = warmUp === null ? 0 : warmUp.untilMs === Infinity ? nowMs + warmUp.lengthMs : warmUp.untilMs
+    const untilMs = rules
+      .filter(({ alerting, health }) => alerting !== null && health !== 'err')
+      .reduce((ms, rule) => Math.max(ms, afterDowntimeMs + queryOffsetMs(), this.#recoveredMs(rule)), 0)
+    return untilMs > nowMs ? untilMs : 0
+  }
+
+  /**
+   * Whether the group must run now, because a downtime has left its last slot without samples, and alerts that read them would end before
+   * its next one. That is decided once, late in the warm-up, when there are new scrapes to read. Never rejects.
+   */
+  async hasMissed(lastSlotMs: number, signal: AbortSignal): Promise<boolean> {
+    const [{ selectLast, nowMs }, { rules, intervalMs, queryOffsetMs }] = [this.#environment, this.#group]
+    const warmUp = this.at(nowMs())
+    if (warmUp === null || warmUp.untilMs === this.#decidedMs) return false
+    const range = { sinceMs: lastSlotMs - queryOffsetMs(), untilMs: nowMs() - queryOffsetMs() }
+    const scrapedMs = warmUp.untilMs - catchUpMs
+    if (range.untilMs < scrapedMs || rules.every(({ alerting }) => alerting !== null)) return false
+    this.#decidedMs = warmUp.untilMs
+    const isAffected = warmUp.downtime.startMs < range.sinceMs && range.sinceMs < scrapedMs
+    if (!isAffected || range.sinceMs + intervalMs < warmUp.untilMs) return false
+    // After such a gap, a slot before the new scrapes has only some of its series, for example no rates
+    if (warmUp.downtime.endMs - warmUp.downtime.startMs >= intervalMs) return true
+    return (await lastWrittenMs(rules, range, selectLast, signal).catch(() => null)) === null
+  }
+}
