@@ -76,7 +76,7 @@ it.each([
   ['a node is in another region', 'abc', 'c', { distanceMs: 60 }, 40],
   ['a node is slow for a moment', 'abc', 'c', { distanceMs: 400 }, 4],
 ])('nothing moves if %s', async (_, names, slow, delays, seconds) => {
-  const { world, serve, status } = await hiveOf([...names])
+  const { world, serve, status } = await hiveOf(Array.from(names))
   const { revision } = status()
   for (const name of slow) Object.assign(world.machine(name), delays)
   await serve(seconds)

@@ -50,7 +50,7 @@ const takeoverMs = 8_000
 /** The default of --cluster.peer-timeout. It is also how long a node that starts waits for the state of the others. */
 const peerTimeoutMs = 15_000
 /** The longest pause between two attempts to notify, which is also the least time after which a flush is given up. */
-const retryMs = 10_000
+export const retryMs = 10_000
 /** The longer step exceeds the lookback of queries. The shorter one, if it goes back, always lands among earlier samples. */
 const stepsMs = [600_000, 100_000]
 /** The age of the copy when its server is stopped. */

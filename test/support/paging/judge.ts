@@ -1,6 +1,6 @@
 // Compares what the pager got with the model of each alert.
 import { Deadlines, latencyMs } from './deadlines.ts'
-import { resendDelayMs } from './events.ts'
+import { resendDelayMs, retryMs } from './events.ts'
 import type { PagingPlan } from './plan.ts'
 import type { Result } from './results.ts'
 import { modelsOf, type AlertModel, type Span } from './rules.ts'
@@ -13,6 +13,7 @@ export type Problem = { atMs: number; alert: string; text: string }
 export type Verdict = { problems: Problem[]; demanded: number }
 
 const lookbackMs = 300_000
+const crossingMs = 100
 
 export const seconds = (ms: number) => (ms / 1000).toFixed(1)
 const during = ({ fromMs, toMs }: Span) => `${seconds(fromMs)} to ${seconds(toMs)}`
@@ -106,7 +107,10 @@ class AlertJudge {
     else this.#judgeResolution(page, previous)
   }
 
-  #judgeDuplicate({ atMs, status }: Page, first: Page): void {
+  #judgeDuplicate({ atMs, status, from }: Page, first: Page): void {
+    // While the pager refuses, all peers retry, as in Alertmanager. Two attempts can then cross before either is in the notification log
+    const areRetrying = this.#plan.events.some(({ kind, toMs }) => kind === 'the pager refuses' && toMs <= atMs && atMs <= toMs + retryMs)
+    if (areRetrying && from !== first.from && atMs - first.atMs < crossingMs) return
     const isSlow = this.#plan.events.some(
       ({ kind, fromMs, toMs }) => kind === 'the pager is slow' && fromMs <= first.atMs && first.atMs <= toMs,
     )

@@ -83,7 +83,7 @@ export function watchResults(site: Site, plan: PagingPlan) {
     const isSlot = exists(slotMs)
     await evaluation.run(responses, proceed)
     // A group that moves may leave its slot to the next owner, or that may repeat a slot. The first whole evaluation counts
-    if (!isSlot || stopped.has(group) || slotMs <= newestSlotsMs.get(group.key)) return
+    if (!isSlot || !exists(slotMs) || stopped.has(group) || slotMs <= newestSlotsMs.get(group.key)) return
     newestSlotsMs.set(group.key, slotMs)
     for (const rule of alerting()) void compare(rule, responses.get(rule.query), slotMs)
   })
