@@ -82,7 +82,8 @@ export class Machine {
   exchange<T>(request: () => Promise<T>): Promise<T> {
     if (this.distanceMs === 0) return this.arrive(request())
     const travel = (): Promise<void> => new Promise((resolve) => this.#travel(resolve))
-    return travel().then(request).finally(travel)
+    const response = travel().then(request)
+    return response.then(travel, travel).then(() => response)
   }
 
   pause(): void {

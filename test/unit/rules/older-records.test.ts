@@ -1,9 +1,8 @@
-// Which alerts a rule takes over from the series of an earlier program, and when results confirm them. Times are in minutes.
+// Which alerts a rule takes over from the series of an earlier program. Times are in minutes.
 import { expect, it } from 'vitest'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { staleNaN } from '../../../src/model/staleness.ts'
 import { allFeatures } from '../../../src/promql/parse/parse.ts'
-import { mayBeOutdated } from '../../../src/rules/confirmation.ts'
 import { ruleSettings } from '../../../src/rules/environment.ts'
 import { olderRecord } from '../../../src/rules/older-records.ts'
 import { defaultRuleFlags } from '../../../src/rules/options.ts'
@@ -59,15 +58,4 @@ it.each([
 
 it('a partial result makes the record incomplete', async () => {
   expect(await recordOf({ seen: [], lacks: ['shard down'] })).toMatchObject({ slotMs: 60 * minute, isComplete: false, alerts: [] })
-})
-
-it.each([
-  [5_000, minute, 6_000],
-  [minute, 3_000, 8_000],
-  [minute, minute, 20_000],
-])('with a lookback of %i ms and an interval of %i ms, results confirm alerts from %i ms on', (lookbackMs, intervalMs, fromMs) => {
-  const environment = { warmUpAt: () => ({ downtime: { startMs: 1_000, endMs: 2_000 }, untilMs: 30_000 }), lookbackMs, ownAlertmanager: {} }
-  expect([fromMs - 1, fromMs].map((timeMs) => mayBeOutdated(timeMs, intervalMs, environment))).toEqual([true, false])
-  for (const lacking of ['warmUpAt', 'ownAlertmanager'])
-    expect(mayBeOutdated(fromMs - 1, intervalMs, { ...environment, [lacking]: undefined })).toBe(false)
 })

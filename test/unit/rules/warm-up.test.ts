@@ -1,5 +1,6 @@
-// The length of the warm-up after a downtime. Times are in seconds.
+// The length of the warm-up after a downtime.
 import { expect, it } from 'vitest'
+import { GroupWarmUp } from '../../../src/rules/group-warm-up.ts'
 import { warmUpAt } from '../../../src/rules/warm-up.ts'
 
 const ms = (seconds) => seconds * 1000
@@ -37,4 +38,18 @@ it('does not end before scraping resumes', () => {
 
 it('follows the later of a downtime and a time that came again', () => {
   expect([1_990, 2_010].map((end) => until(2_020, { repeated: [[1_500, end]] }))).toEqual([2_040, 2_050])
+})
+
+const mayBeOutdated = (timeMs, intervalMs, environment) =>
+  new GroupWarmUp({ intervalMs, queryOffsetMs: () => 0 }, environment).effectOn({}, timeMs).mayBeOutdated
+
+it.each([
+  [5_000, 60_000, 6_000],
+  [60_000, 3_000, 8_000],
+  [60_000, 60_000, 20_000],
+])('with a lookback of %i ms and an interval of %i ms, results confirm alerts from %i ms on', (lookbackMs, intervalMs, fromMs) => {
+  const environment = { warmUpAt: () => ({ downtime: { startMs: 1_000, endMs: 2_000 }, untilMs: 30_000 }), lookbackMs, ownAlertmanager: {} }
+  expect([fromMs - 1, fromMs].map((timeMs) => mayBeOutdated(timeMs, intervalMs, environment))).toEqual([true, false])
+  for (const lacking of ['warmUpAt', 'ownAlertmanager'])
+    expect(mayBeOutdated(fromMs - 1, intervalMs, { ...environment, [lacking]: undefined })).toBe(false)
 })
