@@ -36,11 +36,13 @@ describe('an outage pages in time', () => {
 
   it('by a rule with an offset, at the first start on the samples of another program', async () => {
     const rule = { alert: 'Surge', expr: 'rate(e[5m]) > 3 * rate(e[5m] offset 10m)' }
-    const { site, fail } = failing((seconds, failed) => `e ${seconds + 1_000 * failed}`, [rule])
+    const { site, fail } = failing((seconds, failed) => `e ${seconds + 1_000 * failed}`, [])
     await site.pagesWithin(1_000)
     await site.stop()
-    site.world.disk('a').remove('/data/rule-state/records')
+    // Like Prometheus, a server without rules leaves no record of its uptime
+    site.install(inOneGroup(rule))
     site.start()
+    await site.pagesWithin(60)
     fail()
     expect(await site.pagesWithin(notifiedWithin)).toEqual(['Surge app firing'])
   })
