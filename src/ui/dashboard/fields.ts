@@ -42,8 +42,14 @@ function compares(value: Cell, op: string, other: number): boolean {
   return found ?? { '>': value > other, '>=': value >= other, '<': value < other, '<=': value <= other, '=': value === other, '==': value === other, '!=': value !== other }[op] ?? false // prettier-ignore
 }
 
-export function displayOf({ field: all, overrides }: Pick<PanelData, 'field' | 'overrides'>, field: Field, frame: Frame): FieldData {
+export function displayOf(
+  { kind, field: all, overrides }: Pick<PanelData, 'kind' | 'field' | 'overrides'>,
+  field: Field,
+  frame: Frame,
+): FieldData {
   const display = { ...all, ...field.display }
+  // Otherwise a status code beside a rate would read "200 req/s"
+  if (kind === 'table' && field.kind === 'string') delete display.unit
   if (field.title) delete display.displayName
   for (const override of overrides) {
     if (!isMeant(override, field, frame)) continue
