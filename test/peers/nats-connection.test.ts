@@ -110,7 +110,7 @@ describe.skipIf(natsMissing !== '')(
       }
     })
 
-    it('a user who may not move the leader of a stream keeps writing', { timeout: 120_000 }, async () => {
+    it('a user who may not move the leader of a stream keeps writing', { concurrent: false, timeout: 120_000 }, async () => {
       const config = `authorization { users: [{ user: free, password: hidden },
         { user: limited, password: hidden, permissions: { publish: { deny: ["$JS.API.STREAM.LEADER.>"] } } }] }`
       const [nats, hive] = [await startNats({ servers: 3, config }), newHive()]
