@@ -142,11 +142,13 @@ it.skipIf(missing)(`a hive grows to ${nodeCount} nodes and ${shardCount} shards 
   const counts = (server: Server) => answer(server, 'count_values by (writer) ("samples", count_over_time(written[1h]))', endMs)
   await expect.poll(() => counts(receiver.server), { timeout: 60_000, interval: 1_000 }).toEqual(await counts(reference.server))
   expect(await answer(receiver.server, 'written[1h]', endMs)).toEqual(written)
-  // A sample that was spooled while a replica was down may follow a newer one from another node, and this receiver refuses it then
+  // A sample that was spooled while a replica was down may follow a newer one from another node, and this receiver refuses it then.
+  // While a spool has records, further writes join it without a wait, so quick writes near a delayed one may be spooled too
+  const delayedMs = writers.flatMap(({ delayed }) => [...delayed])
   const undelayed = async (server: Server) =>
     (await server.samples('written[1h]', endMs))
       .flatMap(({ metric, values }) => values.map(([timeMs]) => [metric.writer, metric.n, timeMs]))
-      .filter(([name, , timeMs]) => !writers[name === 'a' ? 0 : 1].delayed.has(timeMs))
+      .filter(([, , timeMs]) => delayedMs.every((ms) => timeMs < ms - 2_000 || timeMs > ms + 10_000))
       .map(String)
       .sort()
   await expect.poll(() => undelayed(inOrder.server), { timeout: 30_000, interval: 2_000 }).toEqual(await undelayed(reference.server))
