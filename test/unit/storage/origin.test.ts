@@ -62,7 +62,7 @@ it.each([
 ])('with %j, samples: %s, in a hive: %s, the origin is unknown until it is settled: %s', (identity, hasSamples, isInHive, isUnknown) => {
   const files = start({ identity })
   const isRemembered = () => afterPowerCut(files.disk).exists(`${history}/unknown-origin`)
-  const unknown = unknownOriginOf(files, { hasSamples, isInHive })
+  const unknown = unknownOriginOf(files, { hasSamples, isInHive, isAlone: !isInHive })
   expect([unknown !== null, isRemembered()]).toEqual([isUnknown, isUnknown])
   unknown?.settle()
   expect(isRemembered()).toBe(false)
