@@ -6,7 +6,7 @@ import type { ConfigProblem } from '../schema/problem.ts'
 export type ConfigFiles = Readonly<{
   /** Throws if the file can't be read. */
   readFile: (path: string) => Uint8Array
-  /** The matching files, sorted. As in Prometheus, a directory that may not be read is skipped, and `warn` is told. */
+  /** The matching files, sorted. As in Prometheus, a directory that may not be read is skipped with a warning. */
   glob: (pattern: string, warn?: (warning: string) => void) => readonly string[]
 }>
 
