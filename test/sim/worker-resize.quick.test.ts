@@ -169,6 +169,7 @@ it('a slow query does not start again and again while snapshots cannot be writte
   expect([attempts, workers.count]).toEqual([2, 1])
 
   world.disk.onOperation = () => {}
+  world.clock.after(400_000, workers.load.begin(0, 'query'))
   await world.clock.advance(400_000)
   expect(workers.count).toBe(8)
 })
@@ -210,9 +211,10 @@ it('a shard whose new snapshot is unreadable replays its log', async () => {
   await expectWhole()
 })
 
-it('adds workers for a slow query, starts with them next time, and gives them back when they have long been idle', async () => {
+const startScaling = (opened) => opened.startScaling(async () => ({ isolation: [] }))
+
+it.each(['within minutes', 'at a restart'])('adds workers for a slow query, and gives them back %s', async (when) => {
   const { world, storage, workers, control } = await begin()
-  const startScaling = (opened) => opened.startScaling(async () => ({ isolation: [] }))
   startScaling(storage)
   control.delayMs = 1_600
   const query = workers.queryMemory.run(demand, (reservation) => workers.requestAll(operations.samples, everything, reservation))
@@ -221,7 +223,20 @@ it('adds workers for a slow query, starts with them next time, and gives them ba
   await world.clock.advance(1_000)
   expect(workers.count).toBe(8)
 
-  for (const [waitMs, count] of [[idleMs.first - 120_000, 8], [idleMs.first + 120_000, 1], [0, 1]]) {
+  if (when === 'at a restart') world.crash()
+  else await world.clock.advance(idleMs.queries.first + 70_000)
+  expect((when === 'at a restart' ? await world.open() : storage).workers.count).toBe(1)
+})
+
+it('adds workers for slow records, starts with them next time, and gives them back when they have long been idle', async () => {
+  const { world, storage, workers } = await begin()
+  startScaling(storage)
+  world.clock.after(1_600, workers.load.begin(0, 'records'))
+  await world.clock.advance(3_000)
+  expect(workers.count).toBe(8)
+
+  const { first } = idleMs.ingestion
+  for (const [waitMs, count] of [[first - 120_000, 8], [first + 120_000, 1], [0, 1]]) {
     world.crash()
     const opened = await world.open()
     startScaling(opened)

@@ -1,7 +1,8 @@
 // Decides how many storage workers a node needs. Each costs memory, compiles the same code and takes part in every query, so a node has
 // one until series, waiting queries or a backlog of records call for more.
 //
-// The number rises at once, and falls only after a long time without need. That time doubles whenever a reduction turns out too early.
+// The number rises at once, and falls after a time without need. That time doubles whenever a reduction turns out too early. It is short
+// for queries, which come in bursts, and long for series and records, which tend to stay.
 import type { LoadWindow } from './worker-load.ts'
 
 /** Up to this number of series, one worker keeps up, and starts within about a second. */
@@ -17,7 +18,10 @@ const saturatedShare = 0.8
 const slowMs = { query: 1_000, records: 200 }
 /** Workers stay while they have at least this share of the work or the series that would add them. */
 const keptShare = 0.5
-export const idleMs = { first: 30 * 60_000, max: 8 * 3_600_000 }
+export const idleMs = {
+  ingestion: { first: 30 * 60_000, max: 8 * 3_600_000 },
+  queries: { first: 3 * 60_000, max: 12 * 60_000 },
+}
 
 export type WorkerLimits = Readonly<{ workersMax: number; shards: number; cores: number }>
 
@@ -38,19 +42,24 @@ function workersForLoad(cores: number, limits: WorkerLimits): number {
 const powerOfTwo = (least: number): number => 2 ** Math.ceil(Math.log2(Math.max(1, least)))
 
 export class WorkerDemand {
-  /** The number of workers that the node should have. */
-  wanted: number
   /** The cause of the last change of `wanted`. */
   reason: 'series' | 'load' | 'idle' = 'idle'
-  /** When all wanted workers were last needed, and the most that have been needed since. */
-  #neededMs: number
-  #neededSince = 1
-  #idleMs = idleMs.first
-  #reducedMs = -Infinity
+  readonly #ingestion: Need
+  readonly #queries: Need
 
   constructor(workers: number, nowMs: number) {
-    this.wanted = workers
-    this.#neededMs = nowMs
+    this.#ingestion = new Need(workers, idleMs.ingestion, nowMs)
+    this.#queries = new Need(1, idleMs.queries, nowMs)
+  }
+
+  /** The number of workers that the node should have. */
+  get wanted(): number {
+    return Math.max(this.#ingestion.workers, this.#queries.workers)
+  }
+
+  /** The number that it should start with next time. */
+  get wantedAtStart(): number {
+    return this.#ingestion.workers
   }
 
   /** @param workers the number that ran during the window. */
@@ -59,33 +68,63 @@ export class WorkerDemand {
     const running = Math.min(busy, cores / saturatedShare)
     const hasIdleCore = cores < limits.cores - 0.5
     const isShort = running >= workers * saturatedShare && (slowestMs.query >= slowMs.query || slowestMs.records >= slowMs.records)
-    if (isShort && hasIdleCore) this.#raise(usefulWorkers(Infinity, limits), 'load', nowMs)
-    this.#keep(isShort ? workers : workersForLoad(running, limits), nowMs)
+    // Records that only wait behind a query take less time than that query
+    const cause = slowestMs.records > slowestMs.query ? this.#ingestion : this.#queries
+    if (isShort && hasIdleCore && cause.raise(usefulWorkers(Infinity, limits), nowMs)) this.reason = 'load'
+    for (const need of [this.#ingestion, this.#queries]) need.keep(isShort ? workers : workersForLoad(running, limits), nowMs)
   }
 
   /** Must be called regularly, because it also reduces `wanted`. */
   noteSeries(series: number, limits: WorkerLimits, nowMs: number): void {
-    this.#raise(workersForSeries(series, limits), 'series', nowMs)
-    this.#keep(workersForSeries(series / keptShare, limits), nowMs)
-    if (nowMs - this.#neededMs < this.#idleMs) return
-    this.#reducedMs = nowMs
-    this.#set(this.#neededSince, 'idle', nowMs)
+    const before = this.wanted
+    this.#ingestion.raise(workersForSeries(series, limits), nowMs)
+    this.#ingestion.keep(workersForSeries(series / keptShare, limits), nowMs)
+    for (const need of [this.#ingestion, this.#queries]) need.reduceIfIdle(nowMs)
+    if (this.wanted !== before) this.reason = this.wanted > before ? 'series' : 'idle'
+  }
+}
+
+type IdleBounds = Readonly<{ first: number; max: number }>
+
+/** The workers that one kind of work has called for. */
+class Need {
+  workers: number
+  readonly #boundsMs: IdleBounds
+  /** When all these workers were last needed, and the most that have been needed since. */
+  #neededMs: number
+  #neededSince = 1
+  #idleMs: number
+  #reducedMs = -Infinity
+
+  constructor(workers: number, boundsMs: IdleBounds, nowMs: number) {
+    this.workers = workers
+    this.#boundsMs = boundsMs
+    this.#idleMs = boundsMs.first
+    this.#neededMs = nowMs
   }
 
-  #raise(workers: number, reason: 'series' | 'load', nowMs: number): void {
-    if (workers <= this.wanted) return
-    this.#idleMs = nowMs - this.#reducedMs < idleMs.max ? Math.min(2 * this.#idleMs, idleMs.max) : idleMs.first
-    this.#set(workers, reason, nowMs)
+  /** Returns whether the number has risen. */
+  raise(workers: number, nowMs: number): boolean {
+    if (workers <= this.workers) return false
+    const { first, max } = this.#boundsMs
+    this.#idleMs = nowMs - this.#reducedMs < max ? Math.min(2 * this.#idleMs, max) : first
+    this.#set(workers, nowMs)
+    return true
   }
 
-  #keep(workers: number, nowMs: number): void {
-    if (workers >= this.wanted) this.#set(this.wanted, this.reason, nowMs)
+  keep(workers: number, nowMs: number): void {
+    if (workers >= this.workers) this.#set(this.workers, nowMs)
     else this.#neededSince = Math.max(this.#neededSince, workers)
   }
 
-  #set(workers: number, reason: WorkerDemand['reason'], nowMs: number): void {
-    this.wanted = workers
-    this.reason = reason
+  reduceIfIdle(nowMs: number): void {
+    if (this.workers === 1 || nowMs - this.#neededMs < this.#idleMs) return
+    this.#reducedMs = nowMs
+    this.#set(this.#neededSince, nowMs)
+  }
+
+  #set(workers: number, nowMs: number): void {
+    this.workers = workers
     this.#neededMs = nowMs
     this.#neededSince = 1
   }

@@ -23,14 +23,14 @@ const retryMs = { first: 2_000, max: 300_000 }
 export function scaleWorkers(deps: ScalingDependencies): () => void {
   const { workers, clock, limits } = deps
   const demand = new WorkerDemand(workers.count, clock.monotonicMs())
-  let remembered = demand.wanted
+  let remembered = demand.wantedAtStart
   let state: 'ready' | 'resizing' | 'stopped' = 'ready'
   let failures = 0
   let retryAtMs = -Infinity
   const check = async (): Promise<void> => {
     if (state !== 'ready') return
     demand.noteSeries(workers.series, limits(), clock.monotonicMs())
-    if (demand.wanted !== remembered) deps.remember((remembered = demand.wanted))
+    if (demand.wantedAtStart !== remembered) deps.remember((remembered = demand.wantedAtStart))
     if (demand.wanted === workers.count || clock.monotonicMs() < retryAtMs) return
     state = 'resizing'
     let waitMs = Math.min(retryMs.max, retryMs.first * 2 ** failures)

@@ -5,6 +5,7 @@ import { loadWindowMs, WorkerLoad } from '../../../src/storage/main/worker-load.
 
 const eightCores = { workersMax: 8, shards: 8, cores: 8 }
 const heavyQuery = { busy: 1, cores: 1.1, slowestMs: { query: 1_500, records: 0 } }
+const backlog = { ...heavyQuery, slowestMs: { query: 0, records: 250 } }
 
 it.each([
   [8, 8, 8],
@@ -32,7 +33,7 @@ it.each([
   ['a heavy query', heavyQuery, 8],
   ['a worker with time to spare', { ...heavyQuery, busy: 0.7 }, 1],
   ['short queries of many clients', { ...heavyQuery, slowestMs: { query: 900, records: 50 } }, 1],
-  ['a backlog of records', { ...heavyQuery, slowestMs: { query: 0, records: 250 } }, 8],
+  ['a backlog of records', backlog, 8],
   ['a stalled disk, or a frozen process', { ...heavyQuery, cores: 0.2 }, 1],
   ['a process that uses all cores already', { ...heavyQuery, cores: 7.7 }, 1],
 ])('%s', (_, window, expected) => {
@@ -60,18 +61,37 @@ it('series that hover around the threshold change the number once', () => {
 })
 
 it('workers are given back when the series have halved', () => {
-  const last = 99 + idleMs.first / 60_000
+  const last = 99 + idleMs.ingestion.first / 60_000
   expect(changes((minute) => (minute < 100 ? 600_000 : 240_000), () => null)).toEqual([[0, 8], [last, 1]]) // prettier-ignore
 })
 
-it('a heavy query every hour does not make the number flap', () => {
-  const loadAt = (minute, workers) => minute % 60 === 0 && { ...heavyQuery, busy: Math.min(workers, 4), cores: Math.min(workers, 4) }
-  expect(changes(() => 1_000, loadAt)).toEqual([[0, 8], [30, 1], [60, 8]]) // prettier-ignore
+const every = (minutes, window) => (minute, workers) =>
+  minute % minutes === 0 && { ...window, busy: Math.min(workers, 4), cores: Math.min(workers, 4) }
+
+it.each([
+  ['a backlog every hour', every(60, backlog), [[0, 8], [30, 1], [60, 8]]],
+  ['a heavy rule every five minutes', every(5, heavyQuery), [[0, 8], [3, 1], [5, 8]]],
+])('%s does not make the number flap', (_, loadAt, expected) => {
+  expect(changes(() => 1_000, loadAt)).toEqual(expected)
+}) // prettier-ignore
+
+it('a heavy query every hour has its workers for three minutes each time', () => {
+  expect(changes(() => 1_000, every(60, heavyQuery)).slice(-2)).toEqual([[47 * 60, 8], [47 * 60 + 3, 1]]) // prettier-ignore
+})
+
+it.each([
+  ['a heavy query', heavyQuery, 1],
+  ['records that wait behind a query', { ...heavyQuery, slowestMs: { query: 700, records: 300 } }, 1],
+  ['a backlog', backlog, 8],
+])('the next start after %s', (_, window, expected) => {
+  const demand = new WorkerDemand(1, 0)
+  demand.noteLoad(window, 1, eightCores, 0)
+  expect([demand.wanted, demand.wantedAtStart]).toEqual([8, expected])
 })
 
 it('a steady load keeps the workers that it needs, with a reserve', () => {
   const loadAt = (minute) => (minute === 0 ? heavyQuery : { busy: 0.9, cores: 1.2, slowestMs: { query: 50, records: 5 } })
-  expect(changes(() => 1_000, loadAt)).toEqual([[0, 8], [30, 4]]) // prettier-ignore
+  expect(changes(() => 1_000, loadAt)).toEqual([[0, 8], [3, 4]]) // prettier-ignore
 })
 
 it('the load counts each busy worker once, and a task that is still running', async () => {
