@@ -23,3 +23,15 @@ export function lengthen<T extends Column>(column: T, length: number): T {
   const grown = (column.buffer as ArrayBuffer).transfer(length * column.BYTES_PER_ELEMENT)
   return new (column.constructor as new (buffer: ArrayBuffer) => T)(grown)
 }
+
+/** Joins columns bit by bit, because staleness markers would not survive in a plain array. A single column is not copied. */
+export function joinedColumns(columns: readonly Float64Array[]): Float64Array {
+  if (columns.length === 1) return columns[0]!
+  const all = new Float64Array(columns.reduce((length, column) => length + column.length, 0))
+  let at = 0
+  for (const column of columns) {
+    all.set(column, at)
+    at += column.length
+  }
+  return all
+}

@@ -9,6 +9,7 @@ import { labelsKey, metricName, onlyLabels, trimmed, valuesKey, type Labels } fr
 import type { Annotations } from './annotations.ts'
 import type { Span } from './ast.ts'
 import type { Budget } from './budget.ts'
+import type { Rows } from './leaf/sparsity.ts'
 import { floatSample, histogramSample, isMetadataLabel, type HistogramRow } from './vector.ts'
 
 export type AccumulatedOp = 'sum' | 'avg' | 'count' | 'group' | 'min' | 'max' | 'stddev' | 'stdvar'
@@ -146,6 +147,10 @@ export class Accumulator {
     this.#span = span
     this.#annotations = annotations
     this.#budget = budget
+  }
+  /** The groups so far, and the steps at which they have samples. */
+  get rows(): Rows {
+    return { length: this.#grouping.labels.length, steps: this.#steps, presence: this.#state }
   }
   #reserve(groups: number): void {
     if (groups <= this.#capacity) return

@@ -10,7 +10,7 @@
 // `packLeafResult` makes sure that label strings are not copied for each series.
 //
 // A vector has n series × K steps in one Float64Array, and a byte for each cell that says whether it has a sample.
-// Native histograms are stored beside it, only where there are any.
+// Native histograms are stored beside it, only where there are any. Short-lived series are evaluated in slices (plan/slicing.ts).
 // Functions are loops over columns: nothing is allocated for each sample, and no node is evaluated step by step.
 //
 // Invariants:
@@ -47,11 +47,17 @@ export function runQuery(plan: Plan, source: SeriesSource, budget: Budget): Quer
   return evaluation.result()
 }
 
-/** Runs all leaves over one source, with pauses. Afterwards the evaluation can compute the result. */
-export function* leavesSteps(plan: Plan, evaluation: Evaluation, source: SeriesSource, budget: Budget): Steps<void> {
+/**
+ * Runs all leaves over one source, with pauses. Returns null when the evaluation can compute the result, or else the sparsity at which a
+ * leaf has stopped.
+ */
+export function* leavesSteps(plan: Plan, evaluation: Evaluation, source: SeriesSource, budget: Budget): Steps<number | null> {
   for (const stage of plan.stages)
     for (const index of stage) {
-      evaluation.provide(index, [yield* leafSteps(evaluation.leaf(index), source, budget, true)])
+      const result = yield* leafSteps(evaluation.leaf(index), source, budget, true)
+      if (result.sparsity !== undefined) return result.sparsity
+      evaluation.provide(index, [result])
       evaluation.settleMemory(true)
     }
+  return null
 }

@@ -4,7 +4,6 @@
 import { PromhiveError } from '../base/errors.ts'
 import { compareLabels } from '../model/labels.ts'
 import { formatFloatG } from '../model/number-text.ts'
-import { SampleColumns } from '../model/samples.ts'
 import { aggregateVector, finishPart, isAccumulated } from './aggregate-result.ts'
 import type { AccumulatedOp } from './aggregation.ts'
 import { Annotations, type Annotation } from './annotations.ts'
@@ -21,8 +20,6 @@ import {
   toVector,
   type FunctionContext,
 } from './functions/instant.ts'
-import { RangeRunner } from './functions/range.ts'
-import { traitsOf } from './functions/signatures.ts'
 import type { Leaf, LeafResult, RawSeries } from './leaf/leaf.ts'
 import { addTo, groupOrder, mergeLeafResults } from './leaf/merge.ts'
 import { maxOf, minOf, scalarOperation } from './operators.ts'
@@ -31,28 +28,18 @@ import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { countValues, groupQuantile, keepExtremes, keepFirst, keepRatio } from './ranking.ts'
 import { applyOperation, seriesOperationOf, withDistinctSeries, type Operand, type SeriesOperation } from './series-operations.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
-import { columnsOfRow, mergeSubqueryRead, rowBytesPerStep } from './subquery.ts'
-import { rowSeries, sortedRows, type QueryResult, type QueryValue } from './result.ts'
-import {
-  dropsName,
-  emptyVector,
-  mergeDuplicates,
-  nextRow,
-  pushRow,
-  repeated,
-  rowHasSamples,
-  settleNames,
-  startVector,
-  vectorSamples,
-  withoutMetadata,
-  type Vector,
-} from './vector.ts'
-import { LiveMemory, rawSeriesBytes } from './memory.ts'
+import { firstStepOf } from './plan/slicing.ts'
+import { samplesOfSlices, type Slice } from './sliced-vector.ts'
+import { mergeSubqueryRead, subqueryCall } from './subquery.ts'
+import { sortedRows, type QueryResult, type QueryValue } from './result.ts'
+import { emptyVector, mergeDuplicates, repeated, settleNames, vectorSamples, withoutMetadata, type Vector } from './vector.ts'
+import { LiveMemory } from './memory.ts'
 
 type Value =
   | Readonly<{ kind: 'scalar'; values: Float64Array }>
   | Readonly<{ kind: 'string'; value: string }>
   | Readonly<{ kind: 'vector'; vector: Vector }>
+  | Readonly<{ kind: 'sliced'; slices: readonly Slice[] }>
   | Readonly<{ kind: 'raw'; series: RawSeries[] }>
 
 type StepStats = { samples: Float64Array; read: Float64Array }
@@ -158,6 +145,7 @@ export class Evaluation {
       for (const { value, stats } of this.#evaluated.values()) {
         live.addColumns(stats.samples, stats.read)
         if (value.kind === 'vector') live.addVector(value.vector)
+        else if (value.kind === 'sliced') for (const { vector } of value.slices) live.addVector(vector)
         else if (value.kind === 'raw') live.addRaw(value.series)
         else if (value.kind === 'scalar') live.addColumns(value.values)
       }
@@ -231,10 +219,11 @@ export class Evaluation {
     const { value } = evaluated
     let shown: QueryValue
     if (value.kind === 'string') shown = { kind: 'string', timeMs: grid.startMs, value: value.value }
-    else if (value.kind === 'raw') {
-      let { series } = value
-      series = series.toSorted((a, b) => compareLabels(a.labels, b.labels))
-      shown = { kind: 'samples', series }
+    else if (value.kind === 'raw') shown = { kind: 'samples', series: value.series.toSorted((a, b) => compareLabels(a.labels, b.labels)) }
+    else if (value.kind === 'sliced') {
+      const series = samplesOfSlices(value.slices, this.#budget)
+      evaluated.value = { kind: 'raw', series }
+      shown = { kind: 'samples', series, grid }
     } else if (isInstant && value.kind === 'scalar') shown = { kind: 'scalar', timeMs: grid.startMs, value: value.values[0]! }
     else {
       let vector = value.kind === 'scalar' ? toVector(value.values, this.#context()) : settleNames(value.vector)
@@ -276,7 +265,7 @@ export class Evaluation {
     this.#budget.tick(64 + node.grid.steps)
     const stats: StepStats = { samples: this.#budget.stepColumn(node.grid.steps), read: this.#budget.stepColumn(node.grid.steps) }
     const value = this.#computeOnce(node, stats)
-    const samples = value.kind === 'vector' ? vectorSamples(value.vector) : value.kind === 'scalar' ? value.values.length : 0
+    const samples = samplesOf(value)
     this.#budget.take(samples)
     const evaluated = { value, samples, stats, uses: this.#uses.get(node)! }
     this.#evaluated.set(node, evaluated)
@@ -340,7 +329,11 @@ export class Evaluation {
       case 'constant':
         return this.#constant(node, stats)
       case 'subqueryCall':
-        return { kind: 'vector', vector: this.#subqueryCall(node, stats) }
+        return this.#subqueryCall(node, stats)
+      case 'sliced':
+        return this.#sliced(node, stats)
+      case 'slice':
+        return this.#slice(node, stats)
       case 'subquery':
         return this.#subquery(node, stats)
       case 'aggregate':
@@ -395,43 +388,33 @@ export class Evaluation {
     return { kind: 'vector', vector: repeated(value.vector, steps, this.#budget) }
   }
 
-  #subqueryCall(node: Node & { kind: 'subqueryCall' }, stats: StepStats): Vector {
-    const { grid: own } = node
+  #sliced(node: Node & { kind: 'sliced' }, stats: StepStats): Value {
+    const slices = node.slices.map((one) => ({ grid: one.grid, vector: this.#vector(one, statsOfSlice(stats, one, node)) }))
+    return { kind: 'sliced', slices }
+  }
+
+  #slice(node: Node & { kind: 'slice' }, stats: StepStats): Value {
+    const { samples, read } = statsOfSlice(this.#evaluate(node.of).stats, node, node.of)
+    stats.samples.set(samples)
+    stats.read.set(read)
+    return { kind: 'vector', vector: this.#slices(node.of)[node.index]!.vector }
+  }
+
+  /** A value that is not sliced counts as one slice. */
+  #slices(node: Node): readonly Slice[] {
+    const value = this.#use(node, null)
+    if (value.kind === 'sliced') return value.slices
+    const operand = operandOf(value)
+    return [{ grid: node.grid, vector: operand instanceof Float64Array ? toVector(operand, this.#context()) : operand }]
+  }
+
+  #subqueryCall(node: Node & { kind: 'subqueryCall' }, stats: StepStats): Value {
     const params = node.params.map((param) => this.#scalar(param, stats))
     const inner = this.#evaluate(node.of)
-    mergeSubqueryRead(stats.read, own, inner.stats.read, node.of.grid, node.offsetMs, node.call.rangeMs)
-    const input = settleNames(this.#vector(node.of, null))
-    const times = {
-      firstEndMs: node.firstEndMs,
-      stepMs: node.stepMs,
-      evalStartMs: own.startMs,
-      evalStepMs: own.stepMs,
-      steps: own.steps,
-    }
-    const { delayedNameRemoval, typeAndUnitLabels } = this.#plan.features
-    const span = node.spans.list[0]!
-    const runner = new RangeRunner(
-      { ...node.call, params, span },
-      times,
-      { useStartTimestamps: false, typeAndUnitLabels },
-      this.#annotations,
-      this.#budget,
-    )
-    const drops = traitsOf(node.call.func).keepsName !== true
-    const out = startVector(own.steps, input.length, this.#budget)
-    out.namesPending = drops && !delayedNameRemoval
-    out.distinctWithoutNames = input.distinctWithoutNames
-    if (input.length > 0) this.#budget.reserve(input.steps * rowBytesPerStep)
-    const columns = new SampleColumns(16)
-    for (let i = 0; i < input.length; i++) {
-      columnsOfRow(input, i, node.of.grid, columns)
-      const base = nextRow(out, this.#budget)
-      const row = runner.run(columns, input.labels[i]!, out.values, out.presence, base)
-      if (!rowHasSamples(out.presence, base, own.steps)) continue
-      pushRow(out, input.labels[i]!, row, dropsName(input, i) || (drops && delayedNameRemoval))
-    }
-    addTo(stats.samples, runner.samples)
-    return out
+    mergeSubqueryRead(stats.read, node.grid, inner.stats.read, node.of.grid, node.offsetMs, node.call.rangeMs)
+    const { slices, samples } = subqueryCall(node, params, this.#slices(node.of), this.#plan.features, this.#annotations, this.#budget)
+    addTo(stats.samples, samples)
+    return node.slices === null ? { kind: 'vector', vector: slices[0]!.vector } : { kind: 'sliced', slices }
   }
 
   #subquery(node: Node & { kind: 'subquery' }, stats: StepStats): Value {
@@ -440,18 +423,10 @@ export class Evaluation {
     for (const samples of inner.stats.samples) total += samples
     if (stats.samples.length > 0) stats.samples[stats.samples.length - 1]! += total
     mergeSubqueryRead(stats.read, node.grid, inner.stats.read, node.of.grid, 0, 0)
-    const value = this.#use(node.of, null)
-    if (value.kind === 'raw' || value.kind === 'string') throw new Error('BUG: a subquery over a range vector')
-    const { delayedNameRemoval } = this.#plan.features
-    let vector = value.kind === 'scalar' ? toVector(value.values, this.#context()) : settleNames(value.vector)
-    if (delayedNameRemoval) vector = this.#dropDelayed(vector)
-    const series: RawSeries[] = []
-    for (let i = 0; i < vector.length; i++) {
-      this.#budget.tick(vector.steps)
-      series.push(rowSeries(vector, i, node.of.grid))
-      this.#budget.reserve(rawSeriesBytes(series[i]!))
-    }
-    return { kind: 'raw', series }
+    let slices = this.#slices(node.of)
+    if (this.#plan.features.delayedNameRemoval)
+      slices = slices.map((one) => ({ ...one, vector: this.#dropDelayed(settleNames(one.vector)) }))
+    return { kind: 'raw', series: samplesOfSlices(slices, this.#budget) }
   }
 
   #applied(node: Node, operation: SeriesOperation, stats: StepStats): Vector {
@@ -567,8 +542,20 @@ export class Evaluation {
 }
 
 function operandOf(value: Value): Operand {
-  if (value.kind === 'string' || value.kind === 'raw') throw new Error(`BUG: a ${value.kind} is no operand`)
+  if (value.kind !== 'scalar' && value.kind !== 'vector') throw new Error(`BUG: a ${value.kind} is no operand`)
   return value.kind === 'scalar' ? value.values : value.vector
+}
+
+/** As --query.max-samples counts them. Raw samples have been counted by their leaf. */
+function samplesOf(value: Value): number {
+  if (value.kind === 'sliced') return value.slices.reduce((count, { vector }) => count + vectorSamples(vector), 0)
+  return value.kind === 'vector' ? vectorSamples(value.vector) : value.kind === 'scalar' ? value.values.length : 0
+}
+
+/** Views of the steps of a slice in the statistics of the whole node. */
+function statsOfSlice({ samples, read }: StepStats, { grid }: Node, whole: Node): StepStats {
+  const first = firstStepOf(grid, whole.grid)
+  return { samples: samples.subarray(first, first + grid.steps), read: read.subarray(first, first + grid.steps) }
 }
 
 function sum(of: Float64Array): number {

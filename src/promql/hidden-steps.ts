@@ -1,4 +1,5 @@
 // Removes steps for which samples are missing from a result, because a sum of some of the series would look like the sum of all.
+import type { RawSeries } from './leaf/leaf-result.ts'
 import type { QueryValue } from './result.ts'
 import { absent, rowHasSamples, type Vector } from './vector.ts'
 
@@ -19,9 +20,23 @@ export function withoutSteps(value: QueryValue, hidden: HiddenSteps): QueryValue
       for (let k = 0; k < grid.steps; k++) if (isHidden(grid.startMs + k * grid.stepMs)) hideStep(vector, k)
       return { ...value, order: order.filter((row) => rowHasSamples(vector.presence, row * grid.steps, grid.steps)) }
     }
-    case 'samples':
+    case 'samples': {
+      if (value.grid === undefined) return value
+      const series = value.series.map((one) => withoutTimes(one, isHidden))
+      return { ...value, series: series.filter(({ times, histograms }) => times.length + histograms.length > 0) }
+    }
     case 'string':
       return value
+  }
+}
+
+function withoutTimes({ labels, times, values, histogramTimes, histograms }: RawSeries, isHidden: (timeMs: number) => boolean): RawSeries {
+  return {
+    labels,
+    times: times.filter((timeMs) => !isHidden(timeMs)),
+    values: values.filter((_, i) => !isHidden(times[i]!)),
+    histogramTimes: histogramTimes.filter((timeMs) => !isHidden(timeMs)),
+    histograms: histograms.filter((_, i) => !isHidden(histogramTimes[i]!)),
   }
 }
 

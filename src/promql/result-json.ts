@@ -15,7 +15,7 @@ import { JsonBytes, readyText, sampleBytesMax, writeSample } from '../model/json
 import { formatFloatF } from '../model/number-text.ts'
 import type { Budget } from './budget.ts'
 import type { QueryValue } from './result.ts'
-import type { RawSeries } from './leaf/leaf.ts'
+import type { Grid, RawSeries } from './leaf/leaf.ts'
 import type { Steps } from '../base/steps.ts'
 import { absent, floatSample, histogramSample, type Vector } from './vector.ts'
 
@@ -25,9 +25,12 @@ const valueWork = 4
 /** Number of bytes that a copy of a text may read and write beyond its end. */
 const overrun = 7
 
+type Cells = Pick<Vector, 'steps' | 'values' | 'presence'>
+
 /** Writes `{"resultType":…,"result":…}`. Observes the deadline of the budget, and pauses between series. */
 export function* queryValueSteps(value: QueryValue, out: JsonBytes, budget: Budget | null, asColumns = false): Steps<void> {
-  const isColumns = asColumns && value.kind === 'matrix'
+  const columnGrid = asColumns && 'grid' in value ? value.grid : null
+  const isColumns = columnGrid !== null
   out.ascii(`{"resultType":"${isColumns ? 'columns' : value.kind === 'samples' ? 'matrix' : value.kind}","result":`)
   switch (value.kind) {
     case 'scalar':
@@ -45,7 +48,7 @@ export function* queryValueSteps(value: QueryValue, out: JsonBytes, budget: Budg
       yield* matrixSteps(value, out, budget, isColumns)
       break
     case 'samples':
-      yield* samplesSteps(value.series, out, budget)
+      yield* samplesSteps(value.series, out, budget, columnGrid)
   }
   out.byte(125)
 }
@@ -193,7 +196,7 @@ function writeFloats({ steps, values, presence }: Vector, base: number, openings
  * Writes `,"column":[1,null,"NaN"]` with an entry for each step, or nothing if the row has no floats.
  * Returns whether the row has histograms.
  */
-function writeColumn({ steps, values, presence }: Vector, base: number, out: JsonBytes): boolean {
+function writeColumn({ steps, values, presence }: Cells, base: number, out: JsonBytes): boolean {
   let [hasFloat, hasHistogram] = [false, false]
   for (let k = 0; k < steps; k++) {
     if (presence[base + k] === floatSample) hasFloat = true
@@ -244,25 +247,44 @@ class PointOpenings {
   }
 }
 
-function* samplesSteps(all: readonly RawSeries[], out: JsonBytes, budget: Budget | null): Steps<void> {
+function writePoints({ times, values }: RawSeries, out: JsonBytes): void {
+  for (let k = 0; k < times.length; k++) {
+    out.ascii(k === 0 ? ',"values":[[' : ',[')
+    out.timestamp(times[k]!)
+    out.byte(44)
+    out.sample(values[k]!)
+    out.byte(93)
+  }
+  if (times.length > 0) out.byte(93)
+}
+
+/** Returns a function that writes floats, whose times must be on the grid, as a column. */
+function columnWriter({ startMs, stepMs, steps }: Grid): typeof writePoints {
+  const cells = { steps, values: new Float64Array(steps), presence: new Uint8Array(steps) }
+  return ({ times, values }, out) => {
+    cells.presence.fill(absent)
+    for (let i = 0; i < times.length; i++) {
+      const step = Math.round((times[i]! - startMs) / stepMs)
+      cells.values[step] = values[i]!
+      cells.presence[step] = floatSample
+    }
+    writeColumn(cells, 0, out)
+  }
+}
+
+function* samplesSteps(all: readonly RawSeries[], out: JsonBytes, budget: Budget | null, columnGrid: Grid | null): Steps<void> {
+  const writeValues = columnGrid === null ? writePoints : columnWriter(columnGrid)
   out.byte(91)
   for (const [i, series] of all.entries()) {
     if (budget !== null) {
-      budget.tick(seriesWork + series.times.length * valueWork)
+      budget.tick(seriesWork + (columnGrid?.steps ?? series.times.length) * valueWork)
       budget.answerBytes(out.length)
       if (budget.takePause()) yield
     }
     if (i > 0) out.byte(44)
     out.ascii('{"metric":')
     out.labels(series.labels)
-    for (let k = 0; k < series.times.length; k++) {
-      out.ascii(k === 0 ? ',"values":[[' : ',[')
-      out.timestamp(series.times[k]!)
-      out.byte(44)
-      out.sample(series.values[k]!)
-      out.byte(93)
-    }
-    if (series.times.length > 0) out.byte(93)
+    writeValues(series, out)
     series.histograms.forEach((histogram, k) => {
       out.ascii(k === 0 ? ',"histograms":[[' : ',[')
       out.timestamp(series.histogramTimes[k]!)

@@ -1,28 +1,63 @@
-// Prepares the result of a subquery for the range function that is applied to it.
+// Applies a range function to the result of a subquery.
 import { counterReset } from '../model/histogram.ts'
 import { withCounterReset } from '../model/histogram-arithmetic.ts'
-import type { SampleColumns } from '../model/samples.ts'
-import { floatSample, histogramSample, type Vector } from './vector.ts'
+import { SampleColumns } from '../model/samples.ts'
+import type { Annotations } from './annotations.ts'
+import type { PromqlFeatures } from './ast.ts'
+import type { Budget } from './budget.ts'
+import { RangeRunner } from './functions/range.ts'
+import { traitsOf } from './functions/signatures.ts'
+import type { Node } from './plan/node.ts'
+import { moveToSlices, seriesOfSlices, type Slice, type SliceRow } from './sliced-vector.ts'
+import { dropsName, emptyVector, floatSample, histogramSample, nextRow, pushRow, rowHasSamples, startVector } from './vector.ts'
 
 /** Memory for one step of the row that a range function works on: 16 bytes for the sample, and 24 of the function's scratch space. */
-export const rowBytesPerStep = 40
+const rowBytesPerStep = 40
+
+/** Returns the result, which is a single slice unless the node asks for several, and the number of samples that each step has used. */
+export function subqueryCall(
+  node: Node & { kind: 'subqueryCall' },
+  params: Float64Array[],
+  input: readonly Slice[],
+  { delayedNameRemoval, typeAndUnitLabels }: PromqlFeatures,
+  annotations: Annotations,
+  budget: Budget,
+): Readonly<{ slices: Slice[]; samples: Float64Array }> {
+  const { grid, firstEndMs, stepMs } = node
+  const times = { firstEndMs, stepMs, evalStartMs: grid.startMs, evalStepMs: grid.stepMs, steps: grid.steps }
+  const call = { ...node.call, params, span: node.spans.list[0]! }
+  const runner = new RangeRunner(call, times, { useStartTimestamps: false, typeAndUnitLabels }, annotations, budget)
+  const drops = traitsOf(call.func).keepsName !== true
+  const out = startVector(grid.steps, node.slices === null ? input[0]!.vector.length : 1, budget)
+  const slices = node.slices?.map((own) => ({ grid: own, vector: emptyVector(own.steps) })) ?? [{ grid, vector: out }]
+  for (const { vector } of slices) {
+    vector.namesPending = drops && !delayedNameRemoval
+    vector.distinctWithoutNames = input.length === 1 && input[0]!.vector.distinctWithoutNames
+  }
+  if (input.some(({ vector }) => vector.length > 0)) budget.reserve(node.of.grid.steps * rowBytesPerStep)
+  const columns = new SampleColumns(16)
+  for (const { labels, rows } of seriesOfSlices(input, budget)) {
+    columns.clear()
+    for (const row of rows) appendRow(row, columns)
+    const base = nextRow(out, budget)
+    const histograms = runner.run(columns, labels, out.values, out.presence, base)
+    if (node.slices !== null) moveToSlices(out, labels, histograms, slices, budget)
+    else if (rowHasSamples(out.presence, base, grid.steps))
+      pushRow(out, labels, histograms, dropsName(rows[0]!.vector, rows[0]!.row) || (drops && delayedNameRemoval))
+  }
+  return { slices, samples: runner.samples }
+}
 
 /**
- * Returns a row of a subquery's result as samples.
+ * Appends a row of a subquery's result as samples.
  * Removes hints about counter resets, because samples in between may be missing or repeated.
  */
-export function columnsOfRow(
-  input: Vector,
-  row: number,
-  { startMs, stepMs }: { startMs: number; stepMs: number },
-  columns: SampleColumns,
-): void {
-  columns.clear()
+function appendRow({ vector: input, row, grid: { startMs, stepMs } }: SliceRow, columns: SampleColumns): void {
   columns.reserve(input.steps)
   const base = row * input.steps
   const { times, values } = columns
-  if (input.histograms === null || input.histograms[row] === null) {
-    let n = 0
+  if (columns.histograms === null && (input.histograms === null || input.histograms[row] === null)) {
+    let n = columns.length
     for (let k = 0; k < input.steps; k++) {
       if (input.presence[base + k] !== floatSample) continue
       times[n] = startMs + k * stepMs
@@ -35,7 +70,7 @@ export function columnsOfRow(
     const kind = input.presence[base + k]!
     if (kind === floatSample) columns.push(startMs + k * stepMs, input.values[base + k]!)
     else if (kind === histogramSample) {
-      let histogram = input.histograms[row]![k]!
+      let histogram = input.histograms![row]![k]!
       if (histogram.counterReset === counterReset.reset || histogram.counterReset === counterReset.notReset)
         histogram = withCounterReset(histogram, counterReset.unknown)
       columns.push(startMs + k * stepMs, 0, histogram)

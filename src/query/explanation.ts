@@ -106,7 +106,9 @@ function operationOf(node: Exclude<Node, { kind: 'leaf' | 'constant' }>): string
     case 'negate':
       return '-'
     case 'subquery':
-      return 'subquery'
+    case 'sliced':
+    case 'slice':
+      return node.kind
     case 'subqueryCall':
       return `${node.call.func}[${printDuration(node.call.rangeMs)}:${printDuration(node.of.grid.stepMs)}]`
     case 'aggregate':

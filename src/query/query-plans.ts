@@ -15,8 +15,8 @@ const trees = new Map<string, Expr>()
 const rulePlans = new Map<string, Readonly<{ options: string; plan: Plan }>>()
 const bytesPerCharacter = { tree: 30, plan: 40 }
 
-/** @param poll throws to end the planning. */
-export function planOf(request: QueryRequest, poll: () => void): Plan {
+/** @param poll throws to end the planning. @param slices see `PlanOptions`. */
+export function planOf(request: QueryRequest, poll: () => void, slices = 1): Plan {
   const { query, promql, external, scope, lookbackMs, plainLeaves } = request
   const options = request.form === 'vector' ? JSON.stringify([promql, external, scope, lookbackMs, plainLeaves]) : null
   const known = options === null ? undefined : rulePlans.get(query)
@@ -32,6 +32,7 @@ export function planOf(request: QueryRequest, poll: () => void): Plan {
     plainLeaves: plainLeaves === true,
     features: promql,
     scope,
+    slices,
     poll,
   })
   if (options !== null && known === undefined && made.isMovable)

@@ -6,6 +6,7 @@
 import type { QueryPlan } from '../../protocols/http/query-plan.ts'
 import { Cancel, type Cancellation } from '../base/cancel.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
+import { joinedColumns } from '../base/grow-column.ts'
 import { releasePages } from '../base/memory/shared-pages.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Span } from '../base/span.ts'
@@ -267,8 +268,8 @@ export class QueryService {
     return {
       ...lacks,
       labels: responses.flatMap((response) => response.labels),
-      times: joined(responses.map(({ times }) => times)),
-      values: joined(responses.map(({ values }) => values)),
+      times: joinedColumns(responses.map(({ times }) => times)),
+      values: joinedColumns(responses.map(({ values }) => values)),
     }
   }
 
@@ -544,14 +545,3 @@ function traceQuery(span: Span, query: string, startMs: number, endMs: number, t
 }
 
 const noSamples: SampleCounts = { total: 0, read: 0, peak: 0, series: 0, perStep: null }
-
-/** Joins columns bit by bit, because staleness markers would not survive in a plain array. */
-function joined(columns: readonly Float64Array[]): Float64Array {
-  const all = new Float64Array(columns.reduce((length, column) => length + column.length, 0))
-  let at = 0
-  for (const column of columns) {
-    all.set(column, at)
-    at += column.length
-  }
-  return all
-}

@@ -29,6 +29,7 @@ import {
 } from '../promql/engine.ts'
 import { overlaid } from '../promql/leaf/overlay.ts'
 import { notingCoverage } from '../promql/leaf/windows.ts'
+import { sliceCount, stoppingIfSparse } from '../promql/plan/slicing.ts'
 import type { Steps } from '../base/steps.ts'
 import { queryValueSteps } from '../promql/result-json.ts'
 import { freeVector } from '../promql/vector.ts'
@@ -162,9 +163,8 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     },
     queryStart(request, context) {
       const queries = requestsOf(request).map((one) => begin(one, context, null))
-      const { form, pushdownFromMs = Infinity } = request
-      for (const query of form === 'cost' ? [] : queries)
-        query.schedule = new LeafSchedule(query.planned, query.evaluation, query.budget, { pushdownFromMs })
+      const { form } = request
+      for (const query of form === 'cost' ? [] : queries) query.schedule = scheduleOf(query)
       return serve(queries, nextSteps(queries, form === 'cost' ? sampledLeaves(queries[0]!.planned) : []))
     },
     runLeaves: (request, context) => stageSteps(state, request, context),
@@ -186,7 +186,8 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
 
   function begin(request: QueryRequest, context: RequestContext, view: ReadView | null): Coordinated {
     const timing = { startedMs: context.monotonicMs(), preparedMs: 0, evaluatedMs: 0 }
-    const planned = planOf(request, () => checkPlanning(request, context, timing))
+    const whole = planOf(request, () => checkPlanning(request, context, timing))
+    const planned = maySlice(request, whole) ? stoppingIfSparse(whole) : whole
     timing.preparedMs = context.monotonicMs()
     const id = context.reservation
     const memory = queryMemory.open(id)
@@ -222,10 +223,11 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
 
   /** Evaluates a query whose series are all in this worker. */
   function* wholeSteps(query: Coordinated, view: ReadView): Steps<WorkerResponse<FinalResponse>> {
-    const { request, planned, evaluation, budget, timing, context } = query
+    const { request, planned, budget, timing, context } = query
     const source = storedSeries(state, { view, shards: context.shards })
     for (const { leaf } of planned.leaves) queried.queried(leaf.matchers)
     if (request.form === 'cost') {
+      const { evaluation } = query
       for (const [i, leaf] of sampledLeaves(planned).entries()) evaluation.count(i, [yield* leafSteps(leaf, source, budget)])
       return { body: costResponse(request, evaluation, timing, context) }
     }
@@ -238,11 +240,35 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
         ),
       )
     demandAll()
-    yield* leavesSteps(planned, evaluation, source, budget)
+    const sparsity = yield* leavesSteps(planned, query.evaluation, source, budget)
+    if (sparsity !== null) {
+      restartInSlices(query, sparsity)
+      yield* leavesSteps(query.planned, query.evaluation, source, budget)
+    }
     demandAll()
     if (request.batch === undefined) view.close()
     return yield* responseSteps(query)
   }
+}
+
+function scheduleOf({ planned, evaluation, budget, request: { pushdownFromMs = Infinity } }: Coordinated): LeafSchedule {
+  return new LeafSchedule(planned, evaluation, budget, { pushdownFromMs })
+}
+
+/** Each slice would count its series towards the limits of query-cost, and send its own requests to a bucket or a remote server. */
+function maySlice({ form, seriesMax, samplesReadMax, pushdownFromMs = -Infinity }: QueryRequest, { leaves }: Plan): boolean {
+  if (form === 'cost' || form === 'plan' || seriesMax > 0 || samplesReadMax > 0) return false
+  return leaves.every(({ leaf }) => leaf.startMs >= pushdownFromMs)
+}
+
+/** Discards what the query has evaluated, after one of its leaves has stopped at sparse series. */
+function restartInSlices(query: Coordinated, sparsity: number): void {
+  const { request, budget } = query
+  query.planned = planOf(request, () => budget.poll(), sliceCount(query.planned, sparsity))
+  query.evaluation = new Evaluation(query.planned, budget)
+  query.schedule &&= scheduleOf(query)
+  budget.give(budget.current)
+  query.evaluation.settleMemory()
 }
 
 function requestsOf(request: QueryRequest): QueryRequest[] {
@@ -264,6 +290,8 @@ function* provideSteps(
 }
 
 function* mergeSteps(query: Coordinated, results: PackedLeafResult[][], overlays: LeafOverlay[]): Steps<void> {
+  const sparsity = results.flat().find(({ result }) => result.sparsity !== undefined)?.result.sparsity
+  if (sparsity !== undefined) return restartInSlices(query, sparsity)
   const { schedule, explanation, evaluation, budget } = query
   for (const packed of [...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]) budget.reserve(unpackedBytes(packed))
   explanation?.noteStage(results.length)

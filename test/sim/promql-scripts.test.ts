@@ -41,6 +41,24 @@ async function hive(write: Write) {
   return { storage: world.node('b').storage, clock: world.machine('b').clock, run: (promise) => world.run(promise), end: () => world.end() }
 }
 
+const pods = Array.from({ length: 300 }, (_, i) => `  cpu{pod="${i}"} _x${i + 1} ${i}+30x5`)
+const churnScript = `load 1m
+${pods.join('\n')}
+
+eval instant at 6h quantile_over_time(0.95, sum by (pod) (rate(cpu[5m]))[2d:30s])
+
+eval range from 0 to 2d step 30s rate(cpu[5m]) / on (pod) group_left max by (pod) (cpu)
+`
+
+it.each([
+  ['one worker', restarted('stop', 1)],
+  ['a hive', hive],
+])('short-lived series need no cell for each step, on %s', async (_, open) => {
+  // This limit allows a million cells, and 300 series with 5,760 steps have more
+  const options = { ...ownScripts[0].options, delayedNameRemoval: false, samplesMax: 100_000 }
+  expect(await runStored(churnScript, options, open)).toEqual({ queries: 2, failures: [] })
+})
+
 describe.each([
   ['after a restart', restarted('stop', 1)],
   ...(process.env['LONG'] === '1' ? [['after a crash, with two workers', restarted('crash', 2)]] : []),

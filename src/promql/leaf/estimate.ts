@@ -4,8 +4,9 @@ import type { SeriesSet } from '../../model/samples.ts'
 import { LiveMemory } from '../memory.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { LeafResult } from './leaf-result.ts'
+import { sparsityOf } from './sparsity.ts'
 
-export type LeafEstimate = Readonly<{ rows: number; bytes: number }>
+export type LeafEstimate = Readonly<{ rows: number; bytes: number; sparsity: number | null }>
 
 /** Fewer series are read without an estimate. */
 const seriesMin = 256
@@ -25,12 +26,13 @@ export function* estimateSteps(set: SeriesSet, run: (probes: SeriesSet) => Steps
     labels: (probe) => set.labels(indexOf(probe)),
     read: (probe, into) => set.read(indexOf(probe), into),
   })
+  if (result.sparsity !== undefined) return { rows: 0, bytes: 0, sparsity: result.sparsity }
   const hits = (result.raw ?? result.vector!).length
-  if (hits < hitsMin) return { rows: hitsMin, bytes: 0 }
+  if (hits < hitsMin) return { rows: hitsMin, bytes: 0, sparsity: null }
   const memory = new LiveMemory()
   const { vector } = result
   memory.addLeaf({ ...result, vector: vector && { ...vector, values: vector.values.subarray(0, hits * vector.steps) } })
   // A margin, because a vector that turns out too small has to be copied
   const rows = Math.min(set.length, Math.ceil((set.length * hits * 1.125) / length))
-  return { rows, bytes: (memory.bytes * rows) / hits }
+  return { rows, bytes: (memory.bytes * rows) / hits, sparsity: vector && sparsityOf(vector) }
 }

@@ -31,6 +31,8 @@ export type LeafResult = {
   raw: RawSeries[] | null
   annotations: readonly Annotation[]
   stats: LeafStats
+  /** Set if the leaf has stopped because its series are sparse (sparsity.ts). The result then has none. */
+  sparsity?: number
   /** For each step, how far the samples cover its window (windows.ts). */
   coverage?: Uint8Array
   /**

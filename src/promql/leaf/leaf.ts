@@ -43,6 +43,7 @@ import { histogramRowBytes, rawSeriesBytes } from '../memory.ts'
 import { estimateSteps, type LeafEstimate } from './estimate.ts'
 import type { LeafResult, LeafStats, RawSeries } from './leaf-result.ts'
 import { removesName, rowChangeOf, type RowChange, type RowOperation } from './row-operations.ts'
+import { SparsityCheck } from './sparsity.ts'
 
 export type { LeafResult, LeafStats, RawSeries }
 
@@ -83,6 +84,8 @@ export type Leaf = Readonly<{
   sampledMax: number
   /** If a source has more series than this, the result has only their number. */
   countsAbove?: number
+  /** `stop`: returns only their sparsity if the series are sparse. `sliced`: this is a slice, in which few of them may have samples. */
+  sparse?: 'stop' | 'sliced'
   /** Whether the storage adds `coverage` to the result. */
   notesCoverage?: boolean
   /** Position of the selector in the query. */
@@ -144,7 +147,14 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   const read = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
   reserve(set.length * selectedSeriesBytes)
   const estimate = read === set.length && mayBeLarge(leaf, read) && !isSequential(set) ? yield* estimateOf(leaf, set, budget) : null
-  if (estimate !== null) budget.expect(estimate.bytes)
+  const stop = (sparsity: number): LeafResult => {
+    budget.give(budget.current - held)
+    return { ...close(), sparsity }
+  }
+  if (estimate !== null) {
+    if (leaf.sparse === 'stop' && estimate.sparsity !== null) return stop(estimate.sparsity)
+    budget.expect(estimate.bytes)
+  }
   if (work.kind === 'raw') {
     result.raw = yield* rawSteps(leaf, work, set, read, columns, stats, budget)
   } else {
@@ -156,6 +166,8 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
       set.read(i, columns)
       if (columns.length > 0) rows.add(set.labels(i), columns, isInOrder ? null : (set.createdUs?.(i) ?? null))
       else budget.tick(16)
+      const sparsity = leaf.sparse === 'stop' ? rows.sparsity() : null
+      if (sparsity !== null) return stop(sparsity)
       if (windows !== null) budget.tick(steps * workOfWindow)
       if (budget.takePause()) yield
     }
@@ -226,6 +238,7 @@ class LeafRows {
   readonly #first: number
   readonly #step: number
   readonly #series: number
+  readonly #sparsity = new SparsityCheck()
   #typed = false
   constructor(leaf: Leaf, series: number, expectedRows: number | null, annotations: Annotations, stats: LeafStats, budget: Budget) {
     const { grid, work, aggregates, features, operations = [] } = leaf
@@ -246,7 +259,8 @@ class LeafRows {
         : work.kind === 'lookback' && (work.mode === 'time' || work.mode === 'startTime'))
     this.#keepsRows = keepsRows(leaf)
     this.#series = series
-    const rows = this.#keepsRows ? Math.min(series, expectedRows ?? Math.max(16, Math.floor(cellsAtFirst / grid.steps))) : 1
+    const rowsAtFirst = leaf.sparse === 'sliced' ? 0 : Math.max(16, Math.floor(cellsAtFirst / grid.steps))
+    const rows = this.#keepsRows ? Math.min(series, expectedRows ?? rowsAtFirst) : 1
     this.#vector = startVector(grid.steps, rows, budget)
     // Series with only some of their labels share them with others
     const isShared = !this.#keepsRows && namesLookedAt(leaf) !== null
@@ -302,6 +316,13 @@ class LeafRows {
     this.#budget.reserve(8 + labelSetBytes(labels) + (row === null ? 0 : histogramRowBytes(row)))
     if (row !== null) unpoolAll(row)
     pushRow(vector, labels, row, this.#dropsName && delayed, createdUs)
+  }
+
+  /** Null unless the rows or groups so far are many and sparse. */
+  sparsity(): number | null {
+    let found = this.#sparsity.of(this.#vector)
+    for (const accumulator of this.#accumulators) if (accumulator !== null) found ??= this.#sparsity.of(accumulator.rows)
+    return found
   }
 
   #lookback(columns: SampleColumns, labels: Labels, base: number): HistogramRow | null {

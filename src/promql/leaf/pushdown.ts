@@ -41,7 +41,7 @@ export function packOperand(vector: Vector, labels: readonly Labels[]): PackedOp
  * which error Prometheus would report. Throws the errors of the budget.
  */
 export function* pushdownSteps(leaf: ExtendedLeaf, plain: LeafResult, budget: Budget): Steps<LeafResult> {
-  if (leaf.pushdown === undefined || hasUnexpectedTypes(leaf, plain.vector!)) return plain
+  if (leaf.pushdown === undefined || plain.sparsity !== undefined || hasUnexpectedTypes(leaf, plain.vector!)) return plain
   try {
     return yield* operationSteps(leaf.pushdown, leaf.features.delayedNameRemoval, plain, budget)
   } catch (thrown) {

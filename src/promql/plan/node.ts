@@ -21,8 +21,14 @@ export type NodeBody =
       firstEndMs: number
       stepMs: number
       offsetMs: number
+      /** The slices into which its result is divided; null: none. */
+      slices: readonly Grid[] | null
       spans: Spans
     }>
+  /** One expression, evaluated for each slice of the grid (slicing.ts). */
+  | Readonly<{ kind: 'sliced'; slices: readonly Node[] }>
+  /** One slice of the result of a `subqueryCall`. */
+  | Readonly<{ kind: 'slice'; of: Node; index: number }>
   /** A subquery that is the result of an instant query. */
   | Readonly<{ kind: 'subquery'; of: Node }>
   | Readonly<{
@@ -86,8 +92,11 @@ export function childrenOf(node: Node): readonly Node[] {
   switch (node.kind) {
     case 'constant':
     case 'subquery':
+    case 'slice':
     case 'negate':
       return [node.of]
+    case 'sliced':
+      return node.slices
     case 'subqueryCall':
       return [...node.params, node.of]
     case 'aggregate':

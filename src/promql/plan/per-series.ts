@@ -32,7 +32,7 @@ const knownOperationsMax = 1 << 22
 export class PerSeriesFinder {
   /** The planner tries the operands of these next, and would search a chain once for each of its operators. */
   readonly #rejected = new Set<Expr>()
-  readonly #scalars = new Map<Expr, Float64Array>()
+  readonly #scalars = new Map<Expr, Readonly<{ grid: Grid; values: Float64Array }>>()
   #valuesLeft = knownValuesMax
   #operationsLeft = knownOperationsMax
   /** Whether a value of `time()` has been computed in advance. */
@@ -86,9 +86,10 @@ export class PerSeriesFinder {
   }
 
   /** The value at each step of a scalar that depends on no samples; null for other scalars, and for those beyond the limits. */
-  #knownScalar(expr: Expr, { startMs, stepMs, steps }: Grid): Float64Array | null {
+  #knownScalar(expr: Expr, grid: Grid): Float64Array | null {
+    const { startMs, stepMs, steps } = grid
     const known = this.#scalars.get(expr)
-    if (known?.length === steps) return known
+    if (known?.grid === grid) return known.values
     const scalar = steps > this.#valuesLeft ? null : functionOfTime(expr)
     if (scalar === null || steps * scalar.operators > this.#operationsLeft) return null
     this.#valuesLeft -= steps
@@ -96,7 +97,7 @@ export class PerSeriesFinder {
     this.hasUsedTime ||= scalar.usesTime
     const values = new Float64Array(steps)
     for (let k = 0; k < steps; k++) values[k] = scalar.valueAt((startMs + k * stepMs) / 1000)
-    this.#scalars.set(expr, values)
+    this.#scalars.set(expr, { grid, values })
     return values
   }
 }

@@ -24,6 +24,7 @@ import { sharedReference } from '../info-reference.ts'
 import { hasOneName, PerSeriesFinder, type PerSeries } from './per-series.ts'
 import { PlanGraph } from './graph.ts'
 import { QueryTimes, type SelectorTimes } from './query-times.ts'
+import { slicesOf } from './slicing.ts'
 import { InvarianceFinder, withoutParens } from './time.ts'
 
 export type PlanOptions = Readonly<{
@@ -40,6 +41,8 @@ export type PlanOptions = Readonly<{
   features?: Partial<PromqlFeatures>
   /** Matchers that all series must pass, also those that no selector names, such as the info series of info(). Default: none. */
   scope?: readonly Matcher[] | undefined
+  /** Divides the steps of a range query, and those of subqueries, into up to this many slices (slicing.ts). Default: 1. */
+  slices?: number
   /** Called after every few expressions. Throws to end the planning. */
   poll?: () => void
 }>
@@ -57,7 +60,7 @@ export function plan(expr: Expr, options: PlanOptions): Plan {
   const grid = gridOf(startMs, isInstant ? startMs : endMs, isInstant ? 1 : stepMs)
   const graph = new PlanGraph({ ...stableFeatures, ...options.features }, options.scope)
   const builder = new PlanBuilder(options, graph)
-  return { ...graph.finish(builder.build(expr, grid), grid, isInstant, type), isMovable: isInstant && !builder.hasOwnTimes }
+  return { ...graph.finish(builder.buildSliced(expr, grid), grid, isInstant, type), isMovable: isInstant && !builder.hasOwnTimes }
 }
 
 function gridOf(startMs: number, endMs: number, stepMs: number): Grid {
@@ -91,6 +94,12 @@ class PlanBuilder {
   readonly #invariance: InvarianceFinder
   readonly #graph: PlanGraph
   readonly #perSeries = new PerSeriesFinder()
+  /** For the grid of a slice: the whole grid, and all its slices. */
+  readonly #sliced = new Map<Grid, Readonly<{ whole: Grid; slices: readonly Grid[] }>>()
+  /** The windows of different slices overlap, so a subquery and its function are evaluated once for all of them. */
+  readonly #slicedCalls = new Map<Subquery, Node>()
+  /** All slices share the value of an expression that is the same at every step. */
+  readonly #constants = new Map<Expr, Node>()
   #hasSubquery = false
   /** True inside histogram_count and similar functions, which need only count and sum, as long as nothing in between needs more. */
   #statsSuffice = false
@@ -108,6 +117,15 @@ class PlanBuilder {
   /** Whether the nodes so far contain times, or values of times, besides the grid and the ranges of leaves. */
   get hasOwnTimes(): boolean {
     return this.#hasSubquery || this.#times.hasReturnedTime || this.#perSeries.hasUsedTime
+  }
+
+  buildSliced(expr: Expr, whole: Grid): Node {
+    const { slices: wanted = 1 } = this.#options
+    const slices = wanted > 1 && valueType(expr) === 'vector' ? slicesOf(whole, wanted) : [whole]
+    if (slices.length === 1) return this.build(expr, whole)
+    for (const slice of slices) this.#sliced.set(slice, { whole, slices })
+    const nodes = slices.map((slice) => this.build(expr, slice))
+    return this.#graph.node(whole, 'vector', { kind: 'sliced', slices: nodes }, nodes.map(({ id }) => id).join())
   }
 
   build(expr: Expr, grid: Grid): Node {
@@ -164,7 +182,8 @@ class PlanBuilder {
   }
 
   #constant(expr: Expr, grid: Grid): Node {
-    const of = this.build(expr, { startMs: grid.startMs, stepMs: grid.stepMs, steps: 1 })
+    const of = this.#constants.get(expr) ?? this.build(expr, { startMs: grid.startMs, stepMs: grid.stepMs, steps: 1 })
+    if (this.#sliced.has(grid)) this.#constants.set(expr, of)
     return this.#graph.node(grid, of.type, { kind: 'constant', of }, `${of.id}`)
   }
 
@@ -214,6 +233,7 @@ class PlanBuilder {
       selectors: 1,
       sampledMax: 0,
       span: expr.span,
+      ...(this.#sliced.has(grid) && { sparse: 'sliced' }),
     }
   }
 
@@ -276,7 +296,6 @@ class PlanBuilder {
     const { func } = expr
     const range = args[rangeAt] as MatrixSelector | Subquery
     const others = args.filter((_, i) => i !== rangeAt)
-    const params = others.map((arg) => this.build(arg, grid))
     const call: Omit<RangeCall, 'rangeMs' | 'params'> = {
       func,
       anchored: range.kind === 'matrix' && range.selector.anchored,
@@ -286,7 +305,7 @@ class PlanBuilder {
       paramSpan: (others[0] ?? range).span,
     }
     const node =
-      range.kind === 'matrix' ? this.#selectorCall(call, range, params, grid, operations) : this.#subqueryCall(call, range, params, grid)
+      range.kind === 'matrix' ? this.#selectorCall(call, range, others, grid, operations) : this.#subqueryCall(call, range, others, grid)
     if (func !== 'absent_over_time') return this.#checked(node, 'distinct')
     const matchers = range.kind === 'matrix' ? range.selector.matchers : []
     return this.#graph.node(
@@ -300,10 +319,11 @@ class PlanBuilder {
   #selectorCall(
     call: Omit<RangeCall, 'rangeMs' | 'params'>,
     range: MatrixSelector,
-    params: readonly Node[],
+    args: readonly Expr[],
     grid: Grid,
     operations: Operations,
   ): Node {
+    const params = args.map((arg) => this.build(arg, grid))
     const rangeMs = this.#times.durationMs(range.range, false)
     const { selector } = range
     const selectorTimes = this.#times.ofSelector(selector, grid)
@@ -317,7 +337,22 @@ class PlanBuilder {
     })
   }
 
-  #subqueryCall(call: Omit<RangeCall, 'rangeMs' | 'params'>, range: Subquery, params: readonly Node[], grid: Grid): Node {
+  #subqueryCall(call: Omit<RangeCall, 'rangeMs' | 'params'>, range: Subquery, args: readonly Expr[], grid: Grid): Node {
+    const sliced = this.#sliced.get(grid)
+    if (sliced === undefined) return this.#wholeSubqueryCall(call, range, args, grid, null)
+    const of = this.#slicedCalls.get(range) ?? this.#wholeSubqueryCall(call, range, args, sliced.whole, sliced.slices)
+    this.#slicedCalls.set(range, of)
+    return this.#graph.node(grid, 'vector', { kind: 'slice', of, index: sliced.slices.indexOf(grid) }, `${of.id}`)
+  }
+
+  #wholeSubqueryCall(
+    call: Omit<RangeCall, 'rangeMs' | 'params'>,
+    range: Subquery,
+    args: readonly Expr[],
+    grid: Grid,
+    slices: readonly Grid[] | null,
+  ): Node {
+    const params = args.map((arg) => this.build(arg, grid))
     const { of, rangeMs, selectorTimes, offsetMs } = this.#subquery(range, grid)
     const stepMs = selectorTimes.fixedMs === null ? grid.stepMs : 0
     const spans = { list: [call.span] }
@@ -332,9 +367,10 @@ class PlanBuilder {
         firstEndMs: selectorTimes.firstMs,
         stepMs,
         offsetMs,
+        slices,
         spans,
       },
-      JSON.stringify([call.func, rangeMs, of.id, params.map((param) => param.id), selectorTimes.firstMs, stepMs]),
+      JSON.stringify([call.func, rangeMs, of.id, params.map((param) => param.id), selectorTimes.firstMs, stepMs, slices?.length]),
     )
   }
 
@@ -354,7 +390,7 @@ class PlanBuilder {
     this.#hasSubquery = true
     this.#subqueries++ // inside of subqueries, counter resets must be found among all samples
     const invariant = inner.steps > 1 && this.#invariance.of(expr.expr).invariant
-    const of = invariant ? this.#constant(withoutParens(expr.expr), inner) : this.build(expr.expr, inner)
+    const of = invariant ? this.#constant(withoutParens(expr.expr), inner) : this.buildSliced(expr.expr, inner)
     this.#subqueries--
     return { of, rangeMs, selectorTimes, offsetMs }
   }

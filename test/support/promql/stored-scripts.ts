@@ -109,7 +109,7 @@ function inMemory({ expr: text, isRange, startMs, endMs, stepMs }: EvalCommand, 
   const { expr } = parseExpr(text, allFeatures)
   if (expr === null) throw Object.assign(new Error(text), { code: 'PROMQL_PARSE' })
   const range = isRange ? { startMs, endMs, stepMs } : { startMs, endMs: startMs, stepMs: 0 }
-  const { value, annotations } = runQuery(plan(expr, { ...options, ...range, features }), memory, new Budget(options))
+  const { value, annotations } = runQuery(plan(expr, { ...options, ...range, features }), memory, new Budget({ samplesMax: Infinity }))
   return { data: [encodeQueryValue(value)], ...annotations.print(text) }
 }
 

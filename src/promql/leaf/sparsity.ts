@@ -1,0 +1,35 @@
+// Notices when the rows or groups of a leaf are many and mostly empty, so that the query is better evaluated in slices (plan/slicing.ts).
+// Sparsity is the number of steps, divided by the mean distance from the first sample of a row to its last.
+
+export const sparsityMin = 8
+/** Fewer cells take so little memory that they are not worth another start. */
+const sparseCellsMin = 1 << 19
+
+/** Rows of cells, of which the empty ones have a presence of 0. */
+export type Rows = Readonly<{ length: number; steps: number; presence: Uint8Array }>
+
+/** Null if it is too low for slices. */
+export function sparsityOf({ length, steps, presence }: Rows): number | null {
+  let used = 0
+  for (let row = 0; row < length; row++) {
+    let first = row * steps
+    let end = first + steps
+    while (first < end && presence[first] === 0) first++
+    while (first < end && presence[end - 1] === 0) end--
+    used += end - first
+  }
+  const sparsity = (length * steps) / Math.max(1, used)
+  return sparsity >= sparsityMin ? sparsity : null
+}
+
+/** Measures growing rows whenever their number has doubled. */
+export class SparsityCheck {
+  #nextCells = sparseCellsMin
+
+  of(rows: Rows): number | null {
+    const cells = rows.length * rows.steps
+    if (cells < this.#nextCells) return null
+    this.#nextCells = 2 * cells
+    return sparsityOf(rows)
+  }
+}

@@ -1,0 +1,47 @@
+// A vector has a cell for each series and step, which wastes memory if most series exist only briefly, as those of pods do. A query that
+// meets such series starts again with a plan that divides its steps into slices. Each slice has rows only for its own series.
+//
+//   one vector   a ██········      slices   a ██ │ b ██ │ c ·█ │ c █· │ d ██
+//                b ··██······
+//                c ·····██···
+//                d ········██
+//
+// Operators work on each slice as on any vector. The alternative, rows of different lengths, would slow down all of their loops.
+// Each slice selects its series again, so queries are sliced only when a leaf finds that it saves much (leaf/sparsity.ts).
+import type { Grid } from '../leaf/leaf.ts'
+import { sparsityMin } from '../leaf/sparsity.ts'
+import type { Plan } from './node.ts'
+
+/** The labels of a shorter row take more memory than its cells. */
+const sliceStepsMin = 32
+const slicesMax = 256
+/** Each slice has its own copy of the plan's nodes. */
+const nodesMax = 4_096
+
+/** Lets the leaves of a plan stop at sparse series, if slices would help. */
+export function stoppingIfSparse(plan: Plan): Plan {
+  const isLong = ({ steps }: Grid): boolean => steps >= sparsityMin * sliceStepsMin
+  // With delayed removal of names, labels do not identify a series across slices
+  if (plan.features.delayedNameRemoval || !plan.leaves.some(({ leaf }) => isLong(leaf.grid))) return plan
+  if (sliceCount(plan, Infinity) < sparsityMin) return plan
+  return { ...plan, leaves: plan.leaves.map((one) => (isLong(one.leaf.grid) ? { ...one, leaf: { ...one.leaf, sparse: 'stop' } } : one)) }
+}
+
+/** The number of slices for a query whose leaf has stopped with this sparsity. Ideally, a slice is as long as a series lives. */
+export function sliceCount({ root, leaves }: Plan, sparsity: number): number {
+  let count = Math.min(sparsity, slicesMax, nodesMax / (root.id + 1))
+  // Each slice reads the range before its first step. That may triple the samples to decode, but no more
+  for (const { work, grid, startMs, endMs } of leaves.map(({ leaf }) => leaf))
+    if (work.kind === 'range' && grid.steps > 1) count = Math.min(count, (2 * (endMs - startMs)) / work.call.rangeMs)
+  return Math.floor(count)
+}
+
+/** Divides a grid evenly into at most `wanted` slices. */
+export function slicesOf({ startMs, stepMs, steps }: Grid, wanted: number): Grid[] {
+  const count = Math.max(1, Math.min(wanted, Math.floor(steps / sliceStepsMin)))
+  const firstOf = (slice: number): number => Math.floor((slice * steps) / count)
+  return Array.from({ length: count }, (_, i) => ({ startMs: startMs + firstOf(i) * stepMs, stepMs, steps: firstOf(i + 1) - firstOf(i) }))
+}
+
+/** The number of a slice's first step in the whole grid. */
+export const firstStepOf = (slice: Grid, whole: Grid): number => Math.round((slice.startMs - whole.startMs) / whole.stepMs)
