@@ -314,6 +314,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     maintain: () => {
       state.pages.trim()
       state.head.trim()
+      state.blocks.trim()
       state.queryMemory.trim()
       blocks.reload()
       state.scrub.recheck()

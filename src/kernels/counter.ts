@@ -21,7 +21,7 @@ function findFalls(values: Float64Array, length: number, into: Uint32Array): num
  * Windows with fewer than 2 samples have no result.
  */
 export function extrapolatedGrowth(frame: WindowFrame, from: number, to: number, isCounter: boolean, perSecond: boolean): void {
-  const { times, values, lo, hi, out, present, base, firstEndMs, stepMs, rangeMs, indexes: falls } = frame
+  const { times, values, lo, hi, out, present, base, firstEndMs, stepMs, rangeMs, omitted, indexes: falls } = frame
   const fallCount = isCounter ? findFalls(values, frame.length, falls) : 0
   let fall = 0
   for (let k = from; k < to; k++) {
@@ -35,7 +35,7 @@ export function extrapolatedGrowth(frame: WindowFrame, from: number, to: number,
       for (let f = fall; f < fallCount && falls[f]! < b; f++) result += values[falls[f]! - 1]!
     }
     const end = firstEndMs + k * stepMs
-    out[base + k] = result * growthFactor(result, first, times[a]!, times[b - 1]!, b - a - 1, end, rangeMs, isCounter, perSecond)
+    out[base + k] = result * growthFactor(result, first, times[a]!, times[b - 1]!, b - a - 1 + omitted, end, rangeMs, isCounter, perSecond)
     present[base + k] = 1
   }
 }
@@ -145,7 +145,7 @@ export function countEvents(frame: WindowFrame, from: number, to: number, resets
     const a = lo[k]!
     const b = hi[k]!
     if (b === a) continue
-    out[base + k] = before[b - 1]! - before[a]!
+    out[base + k] = before[b - 1]! - before[a]! + (resets ? 0 : frame.omittedChanges)
     present[base + k] = 1
   }
 }

@@ -11,7 +11,7 @@ export function countOverTime(frame: WindowFrame, from: number, to: number): voi
   for (let k = from; k < to; k++) {
     const count = hi[k]! - lo[k]!
     if (count === 0) continue
-    out[base + k] = count
+    out[base + k] = count + frame.omitted
     present[base + k] = 1
   }
 }

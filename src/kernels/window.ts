@@ -10,6 +10,9 @@ export class WindowFrame {
   /** Start (created) times of the samples, 0 = unknown; null if start times are not used. */
   startTimes: Float64Array | null = null
   length = 0
+  /** See `SampleColumns`. Both are 0 unless there is only one window. */
+  omitted = 0
+  omittedChanges = 0
   steps = 0
   lo = new Uint32Array(0)
   hi = new Uint32Array(0)

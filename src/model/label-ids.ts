@@ -1,7 +1,7 @@
 // Represents label sets as numbers during a query.
 // Each distinct name or value has an id, and a label set is the list of its ids, sorted by name.
 import type { Labels } from './labels.ts'
-import type { SeriesSet } from './samples.ts'
+import type { SampleColumns, SeriesSet } from './samples.ts'
 
 /** The series that a selector has found in a part of the data. All of them have different labels. */
 export interface PartSet extends SeriesSet {
@@ -9,6 +9,8 @@ export interface PartSet extends SeriesSet {
   readonly selectionId?: number | undefined
   /** Returns a function that appends the ids of a series' names and values, sorted by name. */
   idReader(ids: LabelIds): (index: number, into: IdList) => void
+  /** Like `read`, but follows the hint `summary`. Returns true if samples may be missing, so that overlaps cannot be merged. */
+  readSummary?(index: number, into: SampleColumns): boolean
 }
 
 let selections = 0

@@ -19,8 +19,10 @@ export class SampleColumns {
   startTimes: Float64Array | null = null
   /** For each sample that is a mean of several, their number; null if all samples stand for themselves. */
   weights: Float64Array | null = null
-  /** The number of samples in the storage that are missing here, because others stand for them (`countsOnly`). */
-  uncounted = 0
+  /** The number of samples in the storage that are missing here, because others stand for them (`countsOnly`, `summary`). */
+  omitted = 0
+  /** How many more changes of the value there would be with the omitted samples. */
+  omittedChanges = 0
   /** Where decoders may put the buckets of histograms. Set by a reader that copies the histograms that it keeps. */
   reusedBuckets: ReusedBuckets | null = null
   /** The memory of earlier weights. A query reads all its series into the same columns, and would leave an array behind for each. */
@@ -35,7 +37,11 @@ export class SampleColumns {
     this.histograms = null
     this.startTimes = null
     this.weights = null
-    this.uncounted = 0
+    this.omitted = this.omittedChanges = 0
+  }
+  /** Whether the samples have nothing but times and float values. */
+  get hasPlainFloats(): boolean {
+    return this.histograms === null && this.startTimes === null && this.weights === null
   }
   reserve(more: number): void {
     const need = this.length + more
@@ -72,12 +78,17 @@ export class SampleColumns {
 /** The closed ranges [end − widthMs, end] that the steps of a query look at, with end = firstEndMs + k · stepMs. */
 export type StepWindows = Readonly<{ firstEndMs: number; stepMs: number; widthMs: number }>
 
+/** Which samples a function needs besides the first and the last: those around counter resets, or the smallest and the largest. */
+export type SummaryKind = 'resets' | 'extremes'
+
 /** What a query does not need. A source may use this to save work, or ignore it. */
 export type SelectHints = Readonly<{
   /** Whether only the newest sample of each series is needed, so that `read` may omit the others. */
   newestOnly?: boolean
-  /** Whether only the number of samples is needed, so that `read` may give one that stands for many, with their number as its weight. */
+  /** Whether only the number of samples is needed, so that `read` may give one that stands for many, and count the others as omitted. */
   countsOnly?: boolean
+  /** The whole range is one window, of which `read` may omit and count the samples that are not of this kind. */
+  summary?: SummaryKind | null
   /** Only samples within these windows are needed, so that `read` may omit those between them. */
   windows?: StepWindows | null
   /** Whether the series may be in any order, because sorting them takes time. */

@@ -163,10 +163,12 @@ export class RangeRunner {
     const length = removeStale(columns)
     frame.setSamples(columns.times, columns.values, length)
     frame.startTimes = this.#useStarts ? columns.startTimes : null
+    frame.omitted = columns.omitted
+    frame.omittedChanges = columns.omittedChanges
     this.#weights = columns.weights
     this.#bounds(frame.times, length, frame.lo, frame.hi)
     this.#budget.tick(length + this.#times.steps)
-    const row = histograms === null ? this.#floats(labels, columns.uncounted) : this.#mixed(histograms, labels)
+    const row = histograms === null ? this.#floats(labels) : this.#mixed(histograms, labels)
     this.#noteNonCounter(labels, presence, base)
     return row
   }
@@ -184,21 +186,18 @@ export class RangeRunner {
     }
   }
 
-  /**
-   * Evaluates a series that has only floats.
-   * @param uncounted the number of samples that others stand for; then there is only one window.
-   */
-  #floats(labels: Labels, uncounted: number): null {
-    const { steps, lo, hi } = this.#frame
+  /** Evaluates a series that has only floats. */
+  #floats(labels: Labels): null {
+    const { steps, lo, hi, omitted } = this.#frame
     let most = 0
     let touched = 0
     let end = 0
     for (let k = 0; k < steps; k++) {
       const a = lo[k]!
       const b = hi[k]!
-      const count = b - a + uncounted
+      const count = b - a + omitted
       this.samples[k]! += count
-      this.read[k]! += b - Math.max(a, end) + uncounted
+      this.read[k]! += b - Math.max(a, end) + omitted
       end = b
       touched += count
       if (count > most) most = count

@@ -3,7 +3,7 @@
 //   selector → lookback | range function | raw samples      per series, decoded once
 //            → operators with scalars, and functions
 //            → rows of a vector | partial aggregate
-import type { SampleColumns, StepWindows } from '../../model/samples.ts'
+import type { SampleColumns, StepWindows, SummaryKind } from '../../model/samples.ts'
 import { SampleColumns as Columns, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
 import { firstAfter, newestSamples } from '../../kernels/window.ts'
 import { ReusedBuckets, unpoolAll } from '../../model/bucket-pool.ts'
@@ -124,6 +124,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   const names = inAnyOrder ? namesLookedAt(leaf) : null
   const isClassic = leaf.features.nativeAsClassic === true
   const countsOnly = work.kind === 'range' && steps === 1 && !isClassic && countingFunctions.has(work.call.func)
+  const summary = isClassic ? null : summaryKindOf(leaf)
   // Both of these make a sample depend on earlier ones, which may lie between the windows
   const windows = isClassic || leaf.statsOnly ? null : separateWindows(leaf)
   const from = isClassic ? withNativeAsClassic(source, budget) : source
@@ -133,7 +134,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
     budget.reserve(bytes)
     setBytes += bytes
   }
-  const set = from.select({ matchers, startMs, endMs, newestOnly, countsOnly, windows, inAnyOrder, names, tick, reserve })
+  const set = from.select({ matchers, startMs, endMs, newestOnly, countsOnly, summary, windows, inAnyOrder, names, tick, reserve })
   const close = (): LeafResult => {
     set.close?.()
     budget.release(setBytes)
@@ -197,6 +198,28 @@ function estimateOf(leaf: Leaf, set: SeriesSet, budget: Budget): Steps<LeafEstim
 
 /** Functions whose result depends only on the number of samples. */
 const countingFunctions: ReadonlySet<string> = new Set(['count_over_time', 'present_over_time'])
+
+/** Functions that give the same bits from a summary. Those that only count could use either kind, but gauges have only `extremes`. */
+const summaryKinds: Readonly<Record<string, SummaryKind>> = {
+  rate: 'resets',
+  increase: 'resets',
+  resets: 'resets',
+  absent_over_time: 'extremes',
+  changes: 'extremes',
+  count_over_time: 'extremes',
+  delta: 'extremes',
+  last_over_time: 'extremes',
+  max_over_time: 'extremes',
+  min_over_time: 'extremes',
+  present_over_time: 'extremes',
+}
+
+/** Null unless the leaf reads exactly one window. */
+function summaryKindOf({ work, grid, startMs, endMs }: Leaf): SummaryKind | null {
+  if (work.kind !== 'range' || grid.steps !== 1) return null
+  const { func, rangeMs, anchored, smoothed } = work.call
+  return anchored || smoothed || endMs - startMs >= rangeMs ? null : (summaryKinds[func] ?? null)
+}
 
 /** The times that a leaf looks at: that of the first step, and the distance between steps (0 for `@`). */
 function lookTimes(leaf: Leaf): { firstMs: number; stepMs: number } {

@@ -31,7 +31,7 @@ const intervalMsDefault = 60_000
 export function notingCoverage(source: SeriesSource, leaf: Leaf, coverage: Uint8Array): SeriesSource {
   return {
     select(query) {
-      const set = source.select({ ...query, countsOnly: false, windows: null })
+      const set = source.select({ ...query, countsOnly: false, summary: null, windows: null })
       const read = (index: number, into: SampleColumns): void => {
         set.read(index, into)
         if (into.length > 0) noteCoverage(leaf, into, coverage)

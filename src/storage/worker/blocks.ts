@@ -89,6 +89,11 @@ export class WorkerBlocks {
     this.#changed()
   }
 
+  /** To be called now and then: frees what is kept for queries that no longer run. */
+  trim(): void {
+    this.#cache.summaries.trim()
+  }
+
   get(ulid: string): BlockReader | undefined {
     return this.#blocks.get(ulid)
   }

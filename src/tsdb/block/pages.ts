@@ -5,6 +5,7 @@ import { assert } from '../../base/assert.ts'
 import type { DiskFile } from '../../ports/disk.ts'
 import { corrupt } from './corrupt.ts'
 import { ReadBuffers } from './read-buffers.ts'
+import { SummaryCache } from './summary-cache.ts'
 import { SymbolCache } from './symbol-cache.ts'
 
 export const pageBytes = 32 << 10
@@ -30,7 +31,8 @@ export class PageCache {
   /** For chunks, which are not cached. */
   readonly buffers: ReadBuffers
   readonly symbols: SymbolCache
-  /** For pages and decoded values. */
+  readonly summaries: SummaryCache
+  /** For pages and decoded values, and for summaries, which may take half of it. */
   readonly budgetBytes: number
   /** Pages have numbers as keys, and decoded values strings. */
   readonly #entries = new Map<number | string, Entry>()
@@ -40,6 +42,7 @@ export class PageCache {
     this.buffers = new ReadBuffers(budgetBytes * buffersShare)
     this.symbols = new SymbolCache(Math.max(budgetBytes * symbolsShare, pageBytes))
     this.budgetBytes = Math.max(budgetBytes * (1 - buffersShare - symbolsShare), 4 * pageBytes)
+    this.summaries = new SummaryCache(this.budgetBytes / 2)
   }
   get residentBytes(): number {
     return this.#bytes
@@ -81,7 +84,7 @@ export class PageCache {
   #add(key: number | string, value: unknown, sizeBytes: number): void {
     this.#entries.set(key, { value, sizeBytes, used: false })
     this.#bytes += sizeBytes
-    while (this.#bytes > this.budgetBytes && this.#entries.size > 1) {
+    while (this.#bytes + this.summaries.bytes > this.budgetBytes && this.#entries.size > 1) {
       const [oldest, entry] = this.#entries.entries().next().value!
       this.#entries.delete(oldest)
       if (entry.used) {

@@ -4,10 +4,10 @@
 import { assert } from '../../base/assert.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import type { Labels } from '../../model/labels.ts'
-import type { Matcher } from '../../model/matcher.ts'
+import { type Matcher, matchersKey } from '../../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
 import { lastWindowEnd, moveSample, nextWindowStart } from '../../model/samples.ts'
-import type { SampleColumns, SelectHints, SelectQuery, SeriesSet, SeriesSource, StepWindows } from '../../model/samples.ts'
+import type { SampleColumns, SelectHints, SelectQuery, SeriesSet, SeriesSource, StepWindows, SummaryKind } from '../../model/samples.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { IdList, LabelIds } from '../../model/label-ids.ts'
 import { KnownPostings, type IndexSelection } from '../index/known-postings.ts'
@@ -20,7 +20,11 @@ import { corrupt, damagedFileOf } from './corrupt.ts'
 import { covers, type Interval, overlapsAny } from './intervals.ts'
 import { type BlockMeta, metaFile, readMeta, writeMeta } from './meta.ts'
 import { type PageCache, PagedFile } from './pages.ts'
+import type { SummaryTable } from './summary-cache.ts'
 import { readTombstones, type Tombstones, writeTombstones } from './tombstones.ts'
+
+/** Shorter windows hardly ever contain a whole chunk. */
+const summarizedMsMin = 3_600_000
 
 export class BlockReader implements SeriesSource {
   readonly path: string
@@ -93,15 +97,16 @@ export class BlockReader implements SeriesSource {
   }
 
   selectCompiled(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints: SelectHints = {}): BlockSeriesSet {
-    const range = { startMs, endMs, windows: hints.windows ?? null }
+    const range: ReadRange = { startMs, endMs, windows: hints.windows ?? null, summaries: null }
     if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, { refs: new Uint32Array(0) }, range)
     const selection = this.isDamaged
       ? { refs: this.#readable(() => selectPostings(this.index, matchers)) }
       : this.#postings.select(matchers)
     const found = selection.refs
+    if (found.length === 0) return new BlockSeriesSet(this, selection, range)
+    if (hints.summary) range.summaries = this.#summariesOf(matchers, hints.summary, found, range)
     // Every series of a block has a chunk in it. So if the whole block is wanted, no series needs to be read
-    if (startMs <= this.#meta.minTime && endMs >= this.#meta.maxTime - 1 && this.#tombstones.count === 0)
-      return new BlockSeriesSet(this, selection, range)
+    if (this.#isWithin(startMs, endMs) && this.#tombstones.count === 0) return new BlockSeriesSet(this, selection, range)
     const kept = new Uint32Array(found.length)
     const onlyChunks = new Float64Array(found.length)
     let n = 0
@@ -112,6 +117,17 @@ export class BlockReader implements SeriesSource {
       kept[n++] = ref
     }
     return new BlockSeriesSet(this, n === found.length ? selection : { refs: kept.subarray(0, n) }, range, onlyChunks)
+  }
+
+  #isWithin(startMs: number, endMs: number): boolean {
+    return startMs <= this.#meta.minTime && endMs >= this.#meta.maxTime - 1
+  }
+
+  #summariesOf(matchers: readonly Matcher[], kind: SummaryKind, refs: Uint32Array, { startMs, endMs }: ReadRange): SummaryTable | null {
+    if (this.isDamaged || endMs - startMs < summarizedMsMin) return null
+    // Windows that contain the block share their summaries. Others contain different chunks, and would replace each other's
+    const window = this.#isWithin(startMs, endMs) ? 'all' : endMs - startMs
+    return this.#indexFile.cache.summaries.table(this, `${kind} ${window} ${matchersKey(matchers)}`, kind, refs)
   }
 
   /** All series, sorted by labels. */
@@ -226,6 +242,35 @@ export class BlockReader implements SeriesSource {
     }
   }
 
+  /**
+   * Like `readSeries`, for a series without deletions. Once the chunks that lie wholly within the range have been decoded, their summary
+   * takes their place. Returns whether it has.
+   */
+  readSummary(ref: number, startMs: number, endMs: number, into: SampleColumns, summaries: SummaryTable): boolean {
+    if (this.#isWithin(startMs, endMs) && summaries.read(ref, into)) return true
+    this.index.series(ref, entry, startMs, endMs)
+    const { minTimes, maxTimes, chunkCount } = entry
+    if (chunkCount === 0) return false
+    // The chunks [from, to) lie within the range
+    const from = minTimes[0]! < startMs ? 1 : 0
+    const to = Math.max(from, maxTimes[chunkCount - 1]! > endMs ? chunkCount - 1 : chunkCount)
+    this.#decodeChunks(0, from, startMs, endMs, into)
+    const isKnown = from < to && summaries.read(ref, into, minTimes[from], maxTimes[to - 1])
+    if (from < to && !isKnown) {
+      const first = into.length
+      this.#decodeChunks(from, to, startMs, endMs, into)
+      // Blocks of an old Prometheus may have chunks beyond their range, so a window may contain the block but not these
+      if (minTimes[0]! >= this.#meta.minTime && maxTimes[chunkCount - 1]! < this.#meta.maxTime) summaries.keep(ref, into, first)
+    }
+    this.#decodeChunks(to, chunkCount, startMs, endMs, into)
+    return isKnown
+  }
+
+  /** Decodes the chunks [from, to) of the series that was read last. */
+  #decodeChunks(from: number, to: number, startMs: number, endMs: number, into: SampleColumns): void {
+    for (let i = from; i < to; i++) this.#decode(entry.chunkRefs[i]!, entry.chunkRefs[to - 1]!, startMs, endMs, into)
+  }
+
   /** Like `readSeries`, for a series of which only this chunk overlaps the range. Does not read the index. */
   readOnlyChunk(ref: number, chunkRef: number, startMs: number, endMs: number, into: SampleColumns): void {
     const from = into.length
@@ -304,6 +349,7 @@ export class BlockReader implements SeriesSource {
   }
 
   close(): void {
+    this.#indexFile.cache.summaries.drop(this)
     this.#indexFile.close()
     this.chunks.close()
   }
@@ -322,7 +368,7 @@ export class BlockReader implements SeriesSource {
 /** Shared by all blocks. It is filled and used within one call. */
 const entry = new SeriesEntry()
 
-type ReadRange = Readonly<{ startMs: number; endMs: number; windows: StepWindows | null }>
+type ReadRange = { startMs: number; endMs: number; windows: StepWindows | null; summaries: SummaryTable | null }
 
 const severalChunks = -1
 
@@ -363,6 +409,16 @@ export class BlockSeriesSet implements SeriesSet {
   read(index: number, into: SampleColumns): void {
     into.clear()
     this.append(index, into)
+  }
+  readSummary(index: number, into: SampleColumns): boolean {
+    const { startMs, endMs, summaries } = this.#range
+    const block = this.#block
+    const ref = this.refs[index]!
+    into.clear()
+    if (summaries !== null && !block.isDamaged && block.tombstones.of(ref).length === 0)
+      return block.readSummary(ref, startMs, endMs, into, summaries)
+    this.append(index, into)
+    return false
   }
   /** Like `read`, but adds to what `into` holds. */
   append(index: number, into: SampleColumns): void {

@@ -37,7 +37,7 @@ export function readNewest(head: Head, series: number, startMs: number, endMs: n
 }
 
 /**
- * Appends the samples of a series, or one sample that stands for all of them, with their number as its weight.
+ * Appends the samples of a series, or one sample that stands for all of them.
  * Full chunks are then not read, which after a start are only in files.
  */
 export function readCount(head: Head, series: number, startMs: number, endMs: number, into: SampleColumns, capMs = Infinity): void {
@@ -45,8 +45,7 @@ export function readCount(head: Head, series: number, startMs: number, endMs: nu
   if (count < 0) return readSeries(head, series, startMs, endMs, into, capMs)
   if (count === 0) return
   into.push(Math.min(endMs, head.xor.times[series]!), 0)
-  into.weigh(into.length - 1, count)
-  into.uncounted += count - 1
+  into.omitted += count - 1
 }
 
 /** The number of samples within [startMs, endMs]; −1 if it is not known without decoding a chunk. */

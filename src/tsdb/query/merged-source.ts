@@ -152,8 +152,9 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
       setBytes += set.length * (startMs <= part.minTime && endMs >= part.maxTime ? selectedBytes.ofWholePart : selectedBytes.ofRange)
       if (sets.length > 1) reservePeak(setBytes)
     }
-    if (sets.length === 1) return sets[0]!
-    const merged = mergeSets(sets, (bytes) => reservePeak(setBytes + bytes))
+    const isSummarized = Boolean(query.summary) && sets.some((set) => set.readSummary !== undefined)
+    if (sets.length === 1) return isSummarized ? summarized(sets[0]!) : sets[0]!
+    const merged = mergeSets(sets, isSummarized, (bytes) => reservePeak(setBytes + bytes))
     return merged.createdUs === undefined || inAnyOrder === true ? merged : inCreationOrder(merged)
   }
   return {
@@ -184,11 +185,38 @@ function counted(matcher: CompiledMatcher, tick: (work: number) => void): Compil
   return { ...matcher, matches }
 }
 
+/** A block's set, read with summaries. Only the kernels for plain floats allow for omitted samples. */
+function summarized(set: PartSet): PartSet {
+  return {
+    length: set.length,
+    labels: (index) => set.labels(index),
+    idReader: (ids) => set.idReader(ids),
+    read: (index, into) => {
+      if (set.readSummary!(index, into) && !into.hasPlainFloats) set.read(index, into)
+    },
+  }
+}
+
 /** Merges sets that are sorted by time as far as possible. Among samples with the same time, that of the later set counts. */
-function mergeSets(sets: readonly PartSet[], reservePeak: ReservePeak): PartSet {
+function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak: ReservePeak): PartSet {
   const { ids, merged, starts, first, last, next } = seriesUnion(sets, reservePeak)
   const part = new SampleColumns()
-  const read = (s: number, at: number, into: SampleColumns): void => sets[s]!.read(at - starts[s]!, into)
+  /** Returns false if the series has to be read without summaries. */
+  const read = (index: number, into: SampleColumns, withSummaries: boolean): boolean => {
+    part.reusedBuckets = into.reusedBuckets
+    let hasSummary = false
+    for (let at = first[index]!, s = 0, target = into; ; at = next[at]!, target = part) {
+      s = setOf(starts, at, s)
+      const set = sets[s]!
+      if (withSummaries && set.readSummary !== undefined) hasSummary = set.readSummary(at - starts[s]!, target) || hasSummary
+      else set.read(at - starts[s]!, target)
+      if (target === part) {
+        if (hasSummary && !follows(into, part)) return false
+        mergeInto(into, part)
+      }
+      if (at === last[index]!) return !hasSummary || into.hasPlainFloats
+    }
+  }
   return {
     length: merged.count,
     // Known only if all sets are from heads, because blocks do not have creation times
@@ -207,16 +235,7 @@ function mergeSets(sets: readonly PartSet[], reservePeak: ReservePeak): PartSet 
       }
     },
     read: (index, into) => {
-      let at = first[index]!
-      let s = setOf(starts, at, 0)
-      read(s, at, into)
-      part.reusedBuckets = into.reusedBuckets
-      while (at !== last[index]!) {
-        at = next[at]!
-        s = setOf(starts, at, s + 1)
-        read(s, at, part)
-        mergeInto(into, part)
-      }
+      if (!isSummarized || !read(index, into, true)) read(index, into, false)
     },
   }
 }
@@ -248,15 +267,17 @@ function setOf(starts: Uint32Array, entry: number, from: number): number {
   return low
 }
 
+/** Whether all samples of `more` are later than those of `earlier`. */
+function follows(earlier: SampleColumns, more: SampleColumns): boolean {
+  return earlier.length === 0 || more.length === 0 || more.times[0]! > earlier.times[earlier.length - 1]!
+}
+
 /** Merges the samples of `more` into `into`. They are usually all later; a sample with the same time replaces the one in `into`. */
 export function mergeInto(into: SampleColumns, more: SampleColumns): void {
   if (more.length === 0) return
-  if (into.length === 0 || more.times[0]! > into.times[into.length - 1]!) {
-    appendAll(into, more, 0)
-    return
-  }
+  if (follows(into, more)) return appendAll(into, more)
   const before = new SampleColumns(into.length + more.length)
-  appendAll(before, into, 0)
+  appendAll(before, into)
   into.clear()
   let i = 0
   let j = 0
@@ -271,22 +292,18 @@ export function mergeInto(into: SampleColumns, more: SampleColumns): void {
   forgetResets(into, 0)
 }
 
-function appendAll(into: SampleColumns, more: SampleColumns, from: number): void {
-  if (
-    more.histograms === null &&
-    into.histograms === null &&
-    more.startTimes === null &&
-    into.startTimes === null &&
-    more.weights === null &&
-    into.weights === null
-  ) {
-    into.reserve(more.length - from)
-    into.times.set(more.times.subarray(from, more.length), into.length)
-    into.bits.set(more.bits.subarray(from * 2, more.length * 2), into.length * 2)
-    into.length += more.length - from
-    return
-  }
-  for (let i = from; i < more.length; i++) copySample(into, more, i)
+/** For fewer samples, the views that a bulk copy needs cost more than they save. */
+const bulkSamplesMin = 16
+
+function appendAll(into: SampleColumns, more: SampleColumns): void {
+  into.omitted += more.omitted
+  into.omittedChanges += more.omittedChanges
+  if (more.length >= bulkSamplesMin && more.hasPlainFloats && into.hasPlainFloats) {
+    into.reserve(more.length)
+    into.times.set(more.times.subarray(0, more.length), into.length)
+    into.bits.set(more.bits.subarray(0, more.length * 2), into.length * 2)
+    into.length += more.length
+  } else for (let i = 0; i < more.length; i++) copySample(into, more, i)
 }
 
 function copySample(into: SampleColumns, from: SampleColumns, i: number): void {

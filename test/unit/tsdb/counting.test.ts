@@ -58,7 +58,7 @@ it.each(Array.from({ length: repetitions(20) }, (_, seed) => seed))('seed %i', (
       const set = source.select({ ...given, countsOnly: isCounting && given.countsOnly === true })
       const read: typeof set.read = (index, into) => {
         set.read(index, into)
-        if (into.uncounted > 0) weighed++
+        if (into.omitted > 0) weighed++
       }
       return { ...set, length: set.length, labels: (index) => set.labels(index), read }
     }

@@ -1,0 +1,135 @@
+// Keeps the summaries (summary.ts) that repeated queries use, such as rules with windows of days. Chunks never change, so a summary is
+// valid as long as its block is open. Each series has one for all its chunks within the window: one for each chunk would take many times
+// the memory, only to save decoding a part of one block every few hours.
+//
+// A full cache takes no more. Rules read their series in a cycle, so evicting the oldest summaries would drop each before its next use.
+import { growTo } from '../../base/grow-column.ts'
+import type { SampleColumns, SummaryKind } from '../../model/samples.ts'
+import { appendSummary, summarize, summaryLength, summarySpans } from './summary.ts'
+
+/** The memory of a table's objects, without their content. */
+const tableBytes = 512
+/** The length of a summary with two samples, as most counters have. */
+const usualLength = 7
+/** `trim` is called once a minute, and rules with long windows may have intervals of several minutes. */
+export const idleTrimsMax = 10
+
+export class SummaryCache {
+  readonly #bytesMax: number
+  readonly #tables = new Map<object, Map<string, SummaryTable>>()
+  #bytes = 0
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** Null if the table is new and there is no room. @param refs the series that a selector finds; the same for each use of `key`. */
+  table(block: object, key: string, kind: SummaryKind, refs: Uint32Array): SummaryTable | null {
+    const tables = this.#tables.get(block) ?? new Map<string, SummaryTable>()
+    let table = tables.get(key)
+    if (table === undefined) {
+      const bytes = tableBytes + key.length + refs.length * (8 + usualLength * 8)
+      if (!this.#reserve(bytes)) return null
+      table = new SummaryTable(kind, refs, bytes, this.#reserve)
+      this.#tables.set(block, tables.set(key, table))
+    }
+    table.idleTrims = 0
+    return table
+  }
+
+  /** Frees the tables of a closed block. */
+  drop(block: object): void {
+    for (const table of this.#tables.get(block)?.values() ?? []) this.#bytes -= table.close()
+    this.#tables.delete(block)
+  }
+
+  /** Frees the tables that have not been used for a while. */
+  trim(): void {
+    for (const tables of this.#tables.values()) {
+      for (const [key, table] of tables) {
+        if (++table.idleTrims <= idleTrimsMax) continue
+        this.#bytes -= table.close()
+        tables.delete(key)
+      }
+    }
+  }
+
+  readonly #reserve = (bytes: number): boolean => {
+    if (this.#bytes + bytes > this.#bytesMax) return false
+    this.#bytes += bytes
+    return true
+  }
+}
+
+/** At most one summary for each series that a selector finds in a block. */
+export class SummaryTable {
+  idleTrims = 0
+  readonly #kind: SummaryKind
+  readonly #refs: Uint32Array
+  /** For each of `#refs`, the position of its summary in `#data`; −1: it has none. */
+  readonly #positions: Int32Array
+  #data: Float64Array
+  #used = 0
+  #bytes: number
+  #reserve: (bytes: number) => boolean
+
+  constructor(kind: SummaryKind, refs: Uint32Array, bytes: number, reserve: (bytes: number) => boolean) {
+    this.#kind = kind
+    this.#refs = refs.slice()
+    this.#positions = new Int32Array(refs.length).fill(-1)
+    this.#data = new Float64Array(refs.length * usualLength)
+    this.#bytes = bytes
+    this.#reserve = reserve
+  }
+
+  /** Appends the summary of a series. Returns false if there is none, or if times are given and it is that of other chunks. */
+  read(ref: number, into: SampleColumns, minTime?: number, maxTime?: number): boolean {
+    const at = this.#positions[this.#indexOf(ref)]!
+    if (at < 0 || (minTime !== undefined && !summarySpans(this.#data, at, minTime, maxTime!))) return false
+    appendSummary(this.#data, at, into)
+    return true
+  }
+
+  /** Replaces the summary of a series by that of the samples from index `from` on, if they have one and there is room. */
+  keep(ref: number, columns: SampleColumns, from: number): void {
+    const summary = summarize(columns, from, this.#kind)
+    if (summary === null) return
+    const index = this.#indexOf(ref)
+    let at = this.#positions[index]!
+    if (at < 0 || summaryLength(this.#data, at) < summary.length) {
+      if (this.#used + summary.length > this.#data.length && !this.#grow(summary.length)) return
+      at = this.#positions[index] = this.#used
+      this.#used += summary.length
+    }
+    this.#data.set(summary, at)
+  }
+
+  /** Returns the bytes that the table has reserved. A paused query may still use it, but it no longer grows. */
+  close(): number {
+    this.#reserve = () => false
+    return this.#bytes
+  }
+
+  #grow(lengthMin: number): boolean {
+    const more = Math.max(lengthMin, this.#data.length >> 2)
+    if (!this.#reserve(more * 8)) return false
+    this.#bytes += more * 8
+    this.#data = growTo(this.#data, this.#data.length + more)
+    return true
+  }
+
+  #indexOf(ref: number): number {
+    const refs = this.#refs
+    let low = 0
+    for (let high = refs.length - 1; low < high;) {
+      const middle = (low + high) >>> 1
+      if (refs[middle]! < ref) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}

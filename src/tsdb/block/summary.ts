@@ -1,0 +1,72 @@
+// Reduces a run of samples to the few that a function over a whole window looks at. The summary consists of real samples, so the usual
+// kernels do the same float operations in the same order, and give the same bits. Partial sums, as for sum_over_time, would not.
+//
+//   samples    3  5  8  1  2  6  4  4  9
+//   resets     3     8  1     6  4     9      the ends, and both sides of each fall
+//   extremes   3        1              9      the ends, the first minimum and the first maximum
+//
+//   ┌ kept samples │ omitted samples │ omitted changes │ time │ value │ time │ value │ … ┐      64-bit floats
+import type { SampleColumns, SummaryKind } from '../../model/samples.ts'
+import { isStaleAt, staleHigh, staleLow } from '../../model/staleness.ts'
+
+const headerLength = 3
+/** A series that falls more often is no counter, and is not worth the memory. */
+export const fallsMax = 32
+
+/** The summary of the samples from index `from` on; null if they need to be decoded each time. */
+export function summarize(columns: SampleColumns, from: number, kind: SummaryKind): number[] | null {
+  const { times, values, bits, length } = columns
+  if (from === length || !columns.hasPlainFloats) return null
+  // The ends are kept even if they are staleness markers, so that an overlap with other parts of the storage is noticed
+  const indexes = [from, length - 1]
+  let [first, last, lowest, highest] = [-1, -1, -1, -1]
+  let [samples, changes, falls] = [0, 0, 0]
+  for (let i = from; i < length; i++) {
+    const value = values[i]!
+    if (value !== value) {
+      if (isStaleAt(bits, i)) continue
+      return null
+    }
+    if (samples++ === 0) first = lowest = highest = i
+    else if (value !== values[last]) {
+      changes++
+      if (kind === 'extremes') {
+        if (value < values[lowest]!) lowest = i
+        if (value > values[highest]!) highest = i
+      } else if (value < values[last]!) {
+        if (++falls > fallsMax) return null
+        indexes.push(last, i)
+      }
+    }
+    last = i
+  }
+  if (samples > 0) indexes.push(first, last, lowest, highest)
+
+  const kept = [...new Set(indexes)].sort((a, b) => a - b)
+  const keptValues = kept.map((i) => values[i]!).filter((value) => value === value)
+  const keptChanges = keptValues.filter((value, k) => k > 0 && value !== keptValues[k - 1]).length
+  const summary = [kept.length, samples - keptValues.length, changes - keptChanges]
+  for (const i of kept) summary.push(times[i]!, values[i]!)
+  return summary
+}
+
+/** How many numbers the summary at `at` takes. */
+export function summaryLength(data: Float64Array, at: number): number {
+  return headerLength + 2 * data[at]!
+}
+
+/** Whether the first and last samples of the summary at `at` have these times. */
+export function summarySpans(data: Float64Array, at: number, minTime: number, maxTime: number): boolean {
+  return data[at + headerLength] === minTime && data[at + summaryLength(data, at) - 2] === maxTime
+}
+
+export function appendSummary(data: Float64Array, at: number, into: SampleColumns): void {
+  into.omitted += data[at + 1]!
+  into.omittedChanges += data[at + 2]!
+  for (let i = at + headerLength, end = at + summaryLength(data, at); i < end; i += 2) {
+    const value = data[i + 1]!
+    into.push(data[i]!, value)
+    // The only NaN in a summary is the staleness marker, whose bits do not survive as a number
+    if (value !== value) into.bits.set([staleLow, staleHigh], (into.length - 1) * 2)
+  }
+}
