@@ -1,13 +1,13 @@
 // CPU time and memory of a dashboard's queries over blocks, beside Prometheus 3 (PROMETHEUS=… names the program). Answers must be equal.
 // With BENCH=1 three weeks of 4,000 series, and all queries three times; otherwise five days of 500 series, and all queries once.
 import { execFileSync } from 'node:child_process'
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { freePort, installed, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
 import { blockMs, writeWeeks } from '../support/tsdb/weeks.ts'
-import { mebibytesOf } from '../support/usage.ts'
+import { cpuStopwatch, mebibytesOf } from '../support/usage.ts'
 
 const isLarge = process.env['BENCH'] === '1'
 const prometheus = process.env['PROMETHEUS'] ?? 'prometheus'
@@ -51,10 +51,6 @@ const requests = [
   list('all series', 'series', { 'match[]': '{job="bench"}' }),
 ]
 
-/** From the scheduler, because the ticks of `cpuOf` are longer than many of these queries. */
-const cpuMsOf = (pid) =>
-  readdirSync(`/proc/${pid}/task`).reduce((sum, id) => sum + parseInt(readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'utf8')) / 1e6, 0)
-
 /** Returns the answers by the names of the requests, and figures: the CPU time of each request is the mean of its two repetitions. */
 async function measure(command, ...before) {
   const data = join(path, 'data')
@@ -72,9 +68,9 @@ async function measure(command, ...before) {
     if (isLarge) await new Promise((resolve) => setTimeout(resolve, 3_000))
     for (let round = 0; round < (isLarge ? 3 : 1); round++) {
       for (const [name, request] of requests) {
-        const startMs = cpuMsOf(server.pid)
+        const stopCpu = cpuStopwatch(server.pid)
         const text = await (await fetch(`http://${address}${request}`, { headers: { 'accept-encoding': 'identity' } })).text()
-        const cpuMs = cpuMsOf(server.pid) - startMs
+        const cpuMs = stopCpu()
         if (answers.size === 0) add('the first query after the start, ms', cpuMs)
         if (round === 0) answers.set(name, text)
         else for (const figure of [name, 'all queries together']) add(`${figure}, ms`, cpuMs / 2)

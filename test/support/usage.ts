@@ -17,7 +17,22 @@ export function cpuByThread(pid: number): Map<string, number> {
   return threads
 }
 
-/** Resident memory of a process: `VmRSS` now, `VmHWM` at its peak, `RssAnon` now without mapped files. */
+/**
+ * Returns a function that gives the CPU time of a process since now, in ms. The ticks of `cpuOf` are longer than many queries, so it asks
+ * the scheduler, unless a thread has ended, whose time is then only in the ticks.
+ */
+export function cpuStopwatch(pid: number): () => number {
+  const msOf = (thread: string): number => parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8')) / 1e6
+  const byThread = () => new Map(readdirSync(`/proc/${pid}/task`).map((thread) => [thread, msOf(thread)]))
+  const [seconds, before] = [cpuOf(pid), byThread()]
+  return () => {
+    const after = byThread()
+    if (before.keys().some((thread) => !after.has(thread))) return (cpuOf(pid) - seconds) * 1_000
+    return after.entries().reduce((sum, [thread, ms]) => sum + ms - (before.get(thread) ?? 0), 0)
+  }
+}
+
+/** Resident/** Resident memory of a process: `VmRSS` now, `VmHWM` at its peak, `RssAnon` now without mapped files. */
 export function mebibytesOf(pid: number, field: 'VmRSS' | 'VmHWM' | 'RssAnon'): number {
   return Number(new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) / 1024
 }

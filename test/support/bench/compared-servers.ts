@@ -1,7 +1,7 @@
 // Promhive and the programs in BENCH_PEERS, started in the same way, for benchmarks that give them the same load one after the other.
 // A peer is VictoriaMetrics if its path says so, and otherwise takes the flags of Prometheus.
 import { once } from 'node:events'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -24,14 +24,16 @@ function usedBytes(path: string): number {
   }
 }
 
+/** `from` is a data directory, on a copy of which the server starts. */
 export async function startCompared(
   { name, isVictoria, command: [file, ...args] }: (typeof comparedServers)[number],
   config: object,
-  { flags: more = [], env = {} } = {},
+  { flags: more = [], env = {}, from = undefined } = {},
 ) {
   const { path, remove } = temporaryDirectory()
   const [configFile, data, address] = [join(path, 'prometheus.yml'), join(path, 'data'), `127.0.0.1:${await freePort()}`]
   writeFileSync(configFile, JSON.stringify(config))
+  if (from !== undefined) cpSync(from, data, { recursive: true })
   const flags = isVictoria
     ? [`-promscrape.config=${configFile}`, `-storageDataPath=${data}`, `-httpListenAddr=${address}`, '-search.latencyOffset=0s']
     : [`--config.file=${configFile}`, `--storage.tsdb.path=${data}`, `--web.listen-address=${address}`, '--web.enable-remote-write-receiver'] // prettier-ignore
@@ -41,7 +43,7 @@ export async function startCompared(
   const send = async (route: string, body?: Uint8Array, headers = {}) => {
     const options = { agent, method: body === undefined ? 'GET' : 'POST', headers }
     const [response] = await once(request(`http://${address}${route}`, options).end(body), 'response')
-    return { status: response.statusCode, body: Buffer.concat(await response.toArray()) }
+    return { status: response.statusCode, headers: response.headers, body: Buffer.concat(await response.toArray()) }
   }
   await until(`${name} is ready`, async () => (await send(isVictoria ? '/health' : '/-/ready')).status === 200, 60_000)
   return {
@@ -70,6 +72,13 @@ export async function startCompared(
     storedBytes(): number {
       const files = readdirSync(data, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
       return files.reduce((sum, file) => sum + usedBytes(join(file.parentPath, file.name)), 0)
+    },
+    /** Shuts down cleanly, and replaces `target` by the data directory. */
+    async stopAndSave(target: string): Promise<void> {
+      agent.destroy()
+      await child.stop('SIGTERM', 120_000)
+      rmSync(target, { recursive: true, force: true })
+      cpSync(data, target, { recursive: true })
     },
     async stop(): Promise<void> {
       agent.destroy()
