@@ -1,3 +1,6 @@
+/** Memory for the kernels of all frames whose series are shorter. A kernel never pauses, and keeps nothing in it. */
+const shared = { indexes: new Uint32Array(1 << 14), numbers: new Float64Array(1 << 14) }
+
 /**
  * Windows over one series, for all window kernels. One object is used for all series.
  *   times   Float64Array[length]  ms, ascending         values  Float64Array[length]  no staleness markers
@@ -31,8 +34,8 @@ export class WindowFrame {
   evalStartMs = 0
   evalStepMs = 0
   /** Memory for kernels, with at least `length + 1` entries. */
-  indexes = new Uint32Array(256)
-  numbers = new Float64Array(256)
+  indexes = shared.indexes
+  numbers = shared.numbers
 
   setSteps(steps: number): void {
     this.steps = steps

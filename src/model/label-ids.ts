@@ -1,5 +1,6 @@
 // Represents label sets as numbers during a query.
 // Each distinct name or value has an id, and a label set is the list of its ids, sorted by name.
+import { firstCapacity } from '../base/grow-column.ts'
 import type { Labels } from './labels.ts'
 import type { SampleColumns, SeriesSet } from './samples.ts'
 
@@ -11,6 +12,16 @@ export interface PartSet extends SeriesSet {
   idReader(ids: LabelIds): (index: number, into: IdList) => void
   /** Like `read`, but follows the hint `summary`. Returns true if samples may be missing, so that overlaps cannot be merged. */
   readSummary?(index: number, into: SampleColumns): boolean
+}
+
+/** For this many series, looking up each text costs less than a table with an entry for each text of the whole index. */
+export const fewSeries = 8
+
+/** An `idReader` without such a table. */
+export function labelIdReader(labelsOf: (index: number) => Labels, ids: LabelIds): (index: number, into: IdList) => void {
+  return (index, into) => {
+    for (const text of labelsOf(index)) into.push(ids.of(text))
+  }
 }
 
 let selections = 0
@@ -52,7 +63,7 @@ export class LabelIds {
 /** The ids of a label set: name, value, name, value …, sorted by name. */
 export class IdList {
   length = 0
-  ids = new Uint32Array(64)
+  ids = new Uint32Array(firstCapacity)
 
   /** Replaces the content by the ids of a label set. */
   set(labels: Labels, ids: LabelIds): void {

@@ -7,12 +7,13 @@ export class LabelSets {
   /** Number of sets, which are numbered from 0. */
   count = 0
   readonly #ids: LabelIds
-  #column = new Uint32Array(256)
+  // V8 allocates arrays of up to 64 bytes in its own heap, many times faster than longer ones
+  #column = new Uint32Array(16)
   /** Start of the ids of each set, and the end of the last one. */
-  #starts = new Uint32Array(33)
-  #hashes = new Uint32Array(32)
+  #starts = new Uint32Array(9)
+  #hashes = new Uint32Array(8)
   /** Hash table with open addressing: set + 1, 0 = free. */
-  #table = new Uint32Array(64)
+  #table = new Uint32Array(16)
 
   constructor(ids: LabelIds) {
     this.#ids = ids

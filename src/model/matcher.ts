@@ -6,9 +6,14 @@ export function equals(name: string, value: string): Matcher {
   return { name, kind: '=', value }
 }
 
-/** Equal only for the same matchers in the same order. */
+/** A query asks for the key of the same list in each block. The same string is then also hashed only once. */
+let last: Readonly<{ matchers: readonly Matcher[]; key: string }> | null = null
+
+/** Equal only for the same matchers in the same order. The list must never change. */
 export function matchersKey(matchers: readonly Matcher[]): string {
+  if (last?.matchers === matchers) return last.key
   let key = ''
   for (const { name, kind, value } of matchers) key += `${name.length} ${name}${kind}${value.length} ${value}`
+  last = { matchers, key }
   return key
 }

@@ -108,7 +108,7 @@ function* matrixSteps(
   isColumns: boolean,
 ): Steps<void> {
   const { steps, presence } = vector
-  const openings = new PointOpenings(grid.startMs, grid.stepMs, steps)
+  const openings = openingsOf(grid.startMs, grid.stepMs, steps)
   out.byte(91)
   for (let i = 0; i < order.length; i++) {
     const row = order[i]!
@@ -220,6 +220,15 @@ function writeColumn({ steps, values, presence }: Cells, base: number, out: Json
   }
   out.byte(93)
   return hasHistogram
+}
+
+let lastOpenings: Readonly<{ key: string; openings: PointOpenings }> | null = null
+
+/** The panels of a dashboard have the same steps, and so few series that writing the times would take as long as writing the values. */
+function openingsOf(startMs: number, stepMs: number, steps: number): PointOpenings {
+  const key = `${startMs} ${stepMs} ${steps}`
+  if (lastOpenings?.key !== key) lastOpenings = { key, openings: new PointOpenings(startMs, stepMs, steps) }
+  return lastOpenings.openings
 }
 
 /** The texts `[1435781430.781,` for all steps, which all series share. That of step k is bytes[ends[k], ends[k + 1]). */

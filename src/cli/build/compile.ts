@@ -38,6 +38,7 @@ export async function compile(target: string): Promise<void> {
       const scrapes = `http://${address}/api/v1/query?query=${encodeURIComponent('count_over_time(up[1m]) > 2')}`
       await until(server, async () => (await (await fetch(scrapes)).text()).includes('"value"'))
       await fetch(`http://${address}/api/v1/label/job/values`).catch(() => null)
+      if (keeps) await openDashboard(address)
       if (keeps) await keepWorker(server)
       server.kill(end)
       await ended
@@ -72,6 +73,24 @@ export async function compile(target: string): Promise<void> {
     await serve('SIGTERM', true)
   } finally {
     rmSync(directory, { recursive: true, force: true })
+  }
+}
+
+const panels = [
+  '100 * (1 - avg by (job) (rate(process_cpu_seconds_total{job=~"prom.*",instance!=""}[1m])))',
+  'sum without (instance) (irate(scrape_samples_scraped[1m])) / on (job) group_left count by (job) (up > 0) or vector(0)',
+  'up + up',
+  '{job="promhive"}',
+]
+
+/** Runs the code of usual graphs, which the first dashboard after a start would otherwise wait for. */
+async function openDashboard(address: string): Promise<void> {
+  const end = Date.now() / 1000
+  for (const query of panels) {
+    const form = new URLSearchParams({ query, start: `${end - 1}`, end: `${end}`, step: '0.01' })
+    await fetch(`http://${address}/api/v1/query_range`, { method: 'POST', body: form })
+      .then((response) => response.text())
+      .catch(() => null)
   }
 }
 

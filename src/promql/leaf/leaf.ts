@@ -3,8 +3,8 @@
 //   selector → lookback | range function | raw samples      per series, decoded once
 //            → operators with scalars, and functions
 //            → rows of a vector | partial aggregate
-import type { SampleColumns, StepWindows, SummaryKind } from '../../model/samples.ts'
-import { SampleColumns as Columns, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
+import type { SampleColumns, SeriesSet, SeriesSource, StepWindows, SummaryKind } from '../../model/samples.ts'
+import { returnColumns, takeColumns } from '../../model/spare-columns.ts'
 import { firstAfter, newestSamples } from '../../kernels/window.ts'
 import { ReusedBuckets, unpoolAll } from '../../model/bucket-pool.ts'
 import type { Histogram } from '../../model/histogram.ts'
@@ -135,12 +135,13 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
     setBytes += bytes
   }
   const set = from.select({ matchers, startMs, endMs, newestOnly, countsOnly, summary, windows, inAnyOrder, names, tick, reserve })
+  const columns = takeColumns()
   const close = (): LeafResult => {
+    returnColumns(columns)
     set.close?.()
     budget.release(setBytes)
     return result
   }
-  const columns = new Columns()
   const held = budget.current
   stats.series = set.length
   budget.checkSeries(set.length)

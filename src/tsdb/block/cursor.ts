@@ -1,5 +1,6 @@
 // Reads numbers from some bytes of a file, and checks their bounds.
 // One cursor is used again and again, so that reading a series allocates nothing.
+import { viewOf } from '../../base/byte-ranges.ts'
 import { corrupt } from './corrupt.ts'
 
 export class Cursor {
@@ -8,13 +9,19 @@ export class Cursor {
   end = 0
   #path = ''
   #offset = 0
+  #view: DataView | null = null
   /** @param offset where the bytes are in the file, for errors. */
   reset(bytes: Uint8Array, path: string, offset: number): void {
+    if (bytes !== this.bytes) this.#view = null
     this.bytes = bytes
     this.at = 0
     this.end = bytes.length
     this.#path = path
     this.#offset = offset
+  }
+  /** A view of `bytes`. */
+  get view(): DataView {
+    return (this.#view ??= viewOf(this.bytes))
   }
   get remaining(): number {
     return this.end - this.at

@@ -4,6 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import type { DiskFile } from '../../ports/disk.ts'
 import { corrupt } from './corrupt.ts'
+import type { Cursor } from './cursor.ts'
 import { ReadBuffers } from './read-buffers.ts'
 import { SummaryCache } from './summary-cache.ts'
 import { SymbolCache } from './symbol-cache.ts'
@@ -138,9 +139,18 @@ export class PagedFile {
     }
     return out
   }
-  /** Like `read`, but returns fewer bytes at the end of the file. */
-  readUpTo(offset: number, length: number): Uint8Array {
-    return this.read(offset, Math.max(0, Math.min(length, this.size - offset)))
+  /** Like `read`, but sets a cursor to the bytes. Within a page, that allocates nothing. */
+  seek(cursor: Cursor, offset: number, length: number): Cursor {
+    this.need(offset, length)
+    const index = Math.floor(offset / pageBytes)
+    const start = (offset - index * pageBytes) | 0
+    if (start + length > pageBytes) cursor.reset(this.read(offset, length), this.path, offset)
+    else {
+      cursor.reset(this.cache.page(this, index), this.path, offset - start)
+      cursor.at = start
+      cursor.end = (start + length) | 0
+    }
+    return cursor
   }
   readDirect(offset: number, length: number): Uint8Array {
     this.need(offset, length)

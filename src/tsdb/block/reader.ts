@@ -9,8 +9,8 @@ import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
 import { lastWindowEnd, moveSample, nextWindowStart } from '../../model/samples.ts'
 import type { SampleColumns, SelectHints, SelectQuery, SeriesSet, SeriesSource, StepWindows, SummaryKind } from '../../model/samples.ts'
 import type { Disk } from '../../ports/disk.ts'
-import type { IdList, LabelIds } from '../../model/label-ids.ts'
-import { KnownPostings, type IndexSelection } from '../index/known-postings.ts'
+import { fewSeries, type IdList, labelIdReader, type LabelIds } from '../../model/label-ids.ts'
+import { KnownPostings, noSeries, type IndexSelection } from '../index/known-postings.ts'
 import { valuesOfSeries } from '../index/label-values.ts'
 import { IndexReader, SeriesEntry } from '../index/reader.ts'
 import { selectPostings } from '../index/select.ts'
@@ -98,7 +98,7 @@ export class BlockReader implements SeriesSource {
 
   selectCompiled(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints: SelectHints = {}): BlockSeriesSet {
     const range: ReadRange = { startMs, endMs, windows: hints.windows ?? null, summaries: null }
-    if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, { refs: new Uint32Array(0) }, range)
+    if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, noSeries, range)
     const selection = this.isDamaged
       ? { refs: this.#readable(() => selectPostings(this.index, matchers)) }
       : this.#postings.select(matchers)
@@ -403,6 +403,7 @@ export class BlockSeriesSet implements SeriesSet {
     return this.#block.labelsOf(this.refs[index]!)
   }
   idReader(ids: LabelIds): (index: number, into: IdList) => void {
+    if (this.length <= fewSeries) return labelIdReader((index) => this.labels(index), ids)
     const read = this.#block.idReader(ids)
     return (index, into) => read(this.refs[index]!, into)
   }

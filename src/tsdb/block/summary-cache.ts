@@ -49,12 +49,13 @@ export class SummaryCache {
 
   /** Frees the tables that have not been used for a while. */
   trim(): void {
-    for (const tables of this.#tables.values()) {
+    for (const [block, tables] of this.#tables) {
       for (const [key, table] of tables) {
         if (++table.idleTrims <= idleTrimsMax) continue
         this.#bytes -= table.close()
         tables.delete(key)
       }
+      if (tables.size === 0) this.#tables.delete(block)
     }
   }
 

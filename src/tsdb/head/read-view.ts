@@ -157,6 +157,7 @@ class ViewSet implements SeriesSet {
   }
 
   close(): void {
+    this.#inner?.close?.()
     this.#inner = this.#kept = this.#places = null
   }
 

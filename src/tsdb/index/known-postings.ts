@@ -1,4 +1,5 @@
 // The series that selectors have found in the index of a block. Rules and dashboards repeat their selectors, and an index never changes.
+// A selector visits dozens of blocks, and finds nothing in most of them. So it is looked up once, and each block adds only a small entry.
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { newSelectionId } from '../../model/label-ids.ts'
 import { matchersKey } from '../../model/matcher.ts'
@@ -8,28 +9,35 @@ import { selectPostings } from './select.ts'
 
 /** `refs` are ascending, and must not be changed. `id`: see `PartSet.selectionId`. */
 export type IndexSelection = Readonly<{ refs: Uint32Array; id?: number | undefined }>
+export const noSeries: IndexSelection = { refs: new Uint32Array(0) }
 
 /** Larger selections are not kept: those of all blocks would push each other out of the cache. */
 export const knownPostingsMax = 1 << 12
-/** The memory of a selection's objects, without their content. */
+/** The memory of a selection's objects or of a Map, without their content. */
 const selectionBytes = 256
+
+type ByIndex = Map<string, IndexSelection>
+const bySelector = new Map<string, ByIndex>()
+let indexes = 0
 
 export class KnownPostings {
   readonly #index: IndexReader
-  readonly #selections = new Map<string, IndexSelection>()
+  readonly #id = String(indexes++)
 
   constructor(index: IndexReader) {
     this.#index = index
   }
 
   select(matchers: readonly CompiledMatcher[]): IndexSelection {
+    const { selections } = threadCaches
     const key = matchersKey(matchers)
-    const known = this.#selections.get(key)
+    const byIndex = bySelector.get(key) ?? selections.keep<ByIndex>(bySelector, key, new Map(), selectionBytes)
+    const known = byIndex.get(this.#id)
     if (known !== undefined) return known
     const refs = selectPostings(this.#index, matchers)
     if (refs.length > knownPostingsMax) return { refs }
+    if (refs.length === 0) return selections.keep(byIndex, this.#id, noSeries)
     // A copy, because the found series may be the beginning of a much longer array
-    const selection = { refs: refs.slice(), id: newSelectionId() }
-    return threadCaches.selections.keep(this.#selections, key, selection, selectionBytes + refs.byteLength)
+    return selections.keep(byIndex, this.#id, { refs: refs.slice(), id: newSelectionId() }, selectionBytes + refs.byteLength)
   }
 }

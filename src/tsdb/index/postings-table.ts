@@ -2,6 +2,7 @@
 // Memory holds the position of every 32nd value of each name, and the page cache the values of names that were listed recently.
 // Tables of version 1 are not sorted, and are kept in memory as a whole.
 import { utf8Bytes } from '../../base/bytes.ts'
+import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { compareBytes, Cursor } from '../block/cursor.ts'
 import { corrupt } from '../block/corrupt.ts'
 import type { PagedFile } from '../block/pages.ts'
@@ -9,7 +10,6 @@ import { SectionStream } from '../block/section-stream.ts'
 import { tableText } from './symbols.ts'
 
 const stride = 32
-const lookAheadBytes = 4096
 /** Memory of a cached value, in addition to its text. */
 const cachedValueBytes = 100
 
@@ -26,7 +26,6 @@ export type TableValue = readonly [value: string, offset: number]
 
 export class PostingsTable {
   readonly #file: PagedFile
-  readonly #end: number
   readonly #names = new Map<string, Name>()
   /** Only for version 1. */
   readonly #unsorted: Map<string, Map<string, number>> | null
@@ -39,9 +38,8 @@ export class PostingsTable {
     const length = view.getUint32(0)
     const count = view.getUint32(4)
     this.#file = file
-    this.#end = offset + 4 + length
     this.#unsorted = version === 1 ? new Map() : null
-    const stream = new SectionStream(file, offset + 4, this.#end)
+    const stream = new SectionStream(file, offset + 4, offset + 4 + length)
     stream.ensure(4).skip(4)
     let lastName: Uint8Array = new Uint8Array(0)
     let entry: Name = { places: [], count: 0, bytes: 0 }
@@ -86,21 +84,18 @@ export class PostingsTable {
     if (this.#unsorted !== null) return this.#unsorted.get(name)?.get(value) ?? -1
     const entry = this.#names.get(name)
     if (entry === undefined || entry.count === 0) return -1
-    const wanted = utf8Bytes(value)
+    const wanted = bytesOf(value)
+    const { places } = entry
     let low = 0
-    let high = entry.places.length - 1
-    while (low < high) {
+    for (let high = places.length - 1; low < high;) {
       const middle = (low + high + 1) >>> 1
-      if (compareBytes(this.#read(entry.places[middle]!).value, wanted) <= 0) low = middle
+      if (compareNext(this.#group(entry, middle), wanted) <= 0) low = middle
       else high = middle - 1
     }
-    let position = entry.places[low]!
-    for (let i = low * stride; i < Math.min(entry.count, (low + 1) * stride); i++) {
-      const { value: found, offset, next } = this.#read(position)
-      const order = compareBytes(found, wanted)
-      if (order === 0) return offset
-      if (order > 0) return -1
-      position = next
+    for (const cursor = this.#group(entry, low); cursor.remaining > 0;) {
+      const order = compareNext(cursor, wanted)
+      const offset = cursor.uvarint()
+      if (order >= 0) return order === 0 ? offset : -1
     }
     return -1
   }
@@ -125,21 +120,28 @@ export class PostingsTable {
     }
   }
 
-  #read(position: number): { value: Uint8Array; offset: number; next: number } {
-    const { path } = this.#file
-    for (let size = lookAheadBytes; ; size *= 8) {
-      const bytes = this.#file.read(position, Math.min(size, this.#end - position))
-      this.#cursor.reset(bytes, path, position)
-      try {
-        this.#cursor.u8()
-        this.#cursor.blob()
-        const value = this.#cursor.blob()
-        const offset = this.#cursor.uvarint()
-        return { value, offset, next: position + this.#cursor.at }
-      } catch (thrown) {
-        // The entry may be longer than the bytes that were read: tries again with more
-        if (position + bytes.length >= this.#end) throw thrown
-      }
-    }
+  /** Sets the cursor to the entries from one of a name's places up to the next. */
+  #group({ places, bytes }: Name, index: number): Cursor {
+    const start = places[index]!
+    const end = index + 1 < places.length ? places[index + 1]! : places[0]! + bytes
+    return this.#file.seek(this.#cursor, start, end - start)
   }
+}
+
+/** Compares the value of the entry at the cursor, and leaves the cursor at the offset of its list. */
+function compareNext(cursor: Cursor, wanted: Uint8Array): number {
+  cursor.u8()
+  cursor.skip(cursor.uvarint())
+  const length = cursor.uvarint()
+  const { bytes, at } = cursor
+  cursor.skip(length)
+  for (let i = 0; i < length && i < wanted.length; i++) if (bytes[at + i] !== wanted[i]) return bytes[at + i]! - wanted[i]!
+  return length - wanted.length
+}
+
+const encodedValues = new Map<string, Uint8Array>()
+
+/** A selector looks for the same values in each block, and encoding one takes longer than finding it. */
+function bytesOf(value: string): Uint8Array {
+  return encodedValues.get(value) ?? threadCaches.selections.keep(encodedValues, value, utf8Bytes(value), 200 + 3 * value.length)
 }

@@ -1,6 +1,6 @@
 // Reads an index file of version 1, 2 or 3 (layout: format.ts) through the page cache.
 // Tables are read and checked when they are first needed; posting lists and series are checked each time they are read.
-import { crc32c } from '../../base/crc32c.ts'
+import { crc32cOfView } from '../../base/crc32c.ts'
 import type { Labels } from '../../model/labels.ts'
 import { corrupt } from '../block/corrupt.ts'
 import { Cursor } from '../block/cursor.ts'
@@ -10,8 +10,8 @@ import type { IdList, LabelIds } from '../../model/label-ids.ts'
 import { PostingsTable } from './postings-table.ts'
 import { Symbols } from './symbols.ts'
 
-/** Enough for most series. Longer ones are read again in full length. */
-const seriesReadBytes = 1024
+/** The longest length of a series' entry. The table of contents follows all entries, so these bytes exist. */
+const lengthBytesMax = 5
 
 /** One series of the index. The same object is filled by every read. */
 export class SeriesEntry {
@@ -34,11 +34,13 @@ export class SeriesEntry {
   }
 }
 
+/** Shared by all indexes, so that each does not keep its last posting list in memory. It is set and used within one call. */
+const sharedCursor = new Cursor()
+
 export class IndexReader {
   readonly version: number
   readonly toc: Toc
   readonly #file: PagedFile
-  readonly #cursor = new Cursor()
   #symbols: Symbols | null = null
   #table: PostingsTable | null = null
 
@@ -48,8 +50,8 @@ export class IndexReader {
     const { path, size } = file
     if (size < indexHeaderBytes + tocBytes) throw corrupt(path, 0, `the file has ${size} bytes`)
     const header = file.read(0, indexHeaderBytes)
-    this.#cursor.reset(header, path, 0)
-    const magic = this.#cursor.u32be()
+    sharedCursor.reset(header, path, 0)
+    const magic = sharedCursor.u32be()
     if (magic !== indexMagic) throw corrupt(path, 0, `magic is 0x${magic.toString(16)}`)
     this.version = header[4]!
     if (this.version < 1 || this.version > 3) throw corrupt(path, 4, `index version ${this.version} is not supported`)
@@ -75,24 +77,43 @@ export class IndexReader {
 
   /** Length of a posting list, from its header. Not checked by the CRC, so it is only for planning. */
   postingsCount(offset: number): number {
-    this.#cursor.reset(this.#file.read(offset + 4, 4), this.path, offset + 4)
-    return this.#cursor.u32be()
+    return this.#file.seek(sharedCursor, offset + 4, 4).u32be()
   }
 
   /** The series of a posting list, ascending, as a new array. */
   postings(offset: number): Uint32Array<ArrayBuffer> {
-    const file = this.#file
-    this.#cursor.reset(file.read(offset, 8), this.path, offset)
-    const length = this.#cursor.u32be()
-    const count = this.#cursor.u32be()
-    if (length !== 4 + count * 4) throw corrupt(this.path, offset, `a posting list of ${length} bytes claims ${count} series`)
-    const bytes = file.read(offset + 4, length + 4)
-    this.#check(bytes, 0, length, offset + 4, 'posting list')
-    const out = new Uint32Array(count)
-    for (let i = 0, at = 4; i < count; i++, at += 4) {
-      out[i] = (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
-    }
+    const { view, at, remaining } = this.#listAt(offset)
+    const out = new Uint32Array(remaining / 4)
+    for (let i = 0; i < out.length; i++) out[i] = view.getUint32(at + i * 4)
     return out
+  }
+
+  /** Those of a few ascending series that are in a posting list, which is searched instead of decoded. */
+  postingsAmong(offset: number, series: Uint32Array): Uint32Array {
+    const { view, at, remaining } = this.#listAt(offset)
+    const count = remaining >>> 2
+    const found: number[] = []
+    let low = 0
+    for (const ref of series) {
+      for (let high = count; low < high;) {
+        const middle = (low + high) >>> 1
+        if (view.getUint32(at + middle * 4) < ref) low = middle + 1
+        else high = middle
+      }
+      if (low < count && view.getUint32(at + low * 4) === ref) found.push(ref)
+    }
+    return found.length === series.length ? series : new Uint32Array(found)
+  }
+
+  /** Checks a posting list, and sets the cursor to its series. */
+  #listAt(offset: number): Cursor {
+    const header = this.#file.seek(sharedCursor, offset, 8)
+    const length = header.u32be()
+    const count = header.u32be()
+    if (length !== 4 + count * 4) throw corrupt(this.path, offset, `a posting list of ${length} bytes claims ${count} series`)
+    const cursor = this.#checked(offset + 4, length, 'posting list')
+    cursor.skip(4)
+    return cursor
   }
 
   /** All series, sorted by labels. */
@@ -110,7 +131,7 @@ export class IndexReader {
   /** Reads one series into `into`, with those of its chunks that overlap the closed range. Throws STORAGE_CORRUPT. */
   series(reference: number, into: SeriesEntry, startMs = -Infinity, endMs = Infinity): void {
     this.seriesLabels(reference, into)
-    const cursor = this.#cursor
+    const cursor = sharedCursor
     const chunks = cursor.uvarint()
     if (chunks * 3 > cursor.remaining) throw cursor.fail(`${chunks} chunks in ${cursor.remaining} bytes`)
     into.reserveChunks(chunks)
@@ -146,20 +167,9 @@ export class IndexReader {
   /** Checks the entry of a series, and sets the cursor to its content. */
   #entryOf(reference: number): Cursor {
     const offset = this.version === 1 ? reference : reference * seriesAlign
-    const { path } = this
-    const cursor = this.#cursor
-    let bytes = this.#file.readUpTo(offset, seriesReadBytes)
-    cursor.reset(bytes, path, offset)
-    const length = cursor.uvarint()
-    const start = cursor.at
-    if (start + length + 4 > bytes.length) {
-      bytes = this.#file.read(offset, start + length + 4)
-      cursor.reset(bytes, path, offset)
-      cursor.at = start
-    }
-    this.#check(bytes, start, start + length, offset + start, 'series')
-    cursor.end = start + length
-    return cursor
+    const header = this.#file.seek(sharedCursor, offset, lengthBytesMax)
+    const length = header.uvarint()
+    return this.#checked(offset + lengthBytesMax - header.remaining, length, 'series')
   }
 
   labels(entry: SeriesEntry): Labels {
@@ -181,19 +191,21 @@ export class IndexReader {
     }
   }
 
-  /** Compares the CRC of the bytes [start, end) with the four bytes behind them. @param offset where they are in the file. */
-  #check(bytes: Uint8Array, start: number, end: number, offset: number, what: string): void {
-    const stored = ((bytes[end]! << 24) | (bytes[end + 1]! << 16) | (bytes[end + 2]! << 8) | bytes[end + 3]!) >>> 0
-    if (crc32c(bytes, start, end) !== stored) throw corrupt(this.path, offset, `checksum of the ${what} does not match`)
+  /** Sets the cursor to some bytes of the file, and compares their CRC with the four bytes behind them. */
+  #checked(offset: number, length: number, what: string): Cursor {
+    const cursor = this.#file.seek(sharedCursor, offset, length + 4)
+    cursor.end -= 4
+    const { view } = cursor
+    if (crc32cOfView(view, cursor.at, cursor.end) !== view.getUint32(cursor.end))
+      throw corrupt(this.path, offset, `checksum of the ${what} does not match`)
+    return cursor
   }
 
   #readToc(): Toc {
     const start = this.#file.size - tocBytes
-    const bytes = this.#file.read(start, tocBytes)
-    this.#check(bytes, 0, tocBytes - 4, start, 'table of contents')
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    const cursor = this.#checked(start, tocBytes - 4, 'table of contents')
     const [symbols, series, labelIndices, labelIndicesTable, postings, postingsTable] = Array.from({ length: 6 }, (_, i) => {
-      const offset = view.getUint32(i * 8) * 4294967296 + view.getUint32(i * 8 + 4)
+      const offset = cursor.u32be() * 4294967296 + cursor.u32be()
       if (offset > start) throw corrupt(this.path, start + i * 8, `section ${i} is said to start at ${offset}, behind the end`)
       return offset
     }) as [number, number, number, number, number, number]

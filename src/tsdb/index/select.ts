@@ -6,6 +6,8 @@ import { type IndexReader, SeriesEntry } from './reader.ts'
 
 /** Reading a series costs about as much as reading this many values or posting entries. */
 const entriesPerSeries = 8
+/** Searching a posting list for so many series costs about as much as allocating a copy of it. */
+export const searchedSeriesMax = 64
 
 /** References of the series that pass all matchers, ascending. Uses posting lists, and reads series only if that is cheaper. */
 export function selectPostings(index: IndexReader, matchers: readonly CompiledMatcher[]): Uint32Array {
@@ -18,10 +20,9 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
       tests.push(matcher)
       continue
     }
-    const offsets = matcher.setMatches.map((value) => (value === '' ? -1 : index.table.find(matcher.name, value)))
-    const found = offsets.filter((offset) => offset !== -1)
-    if (found.length === 0) return none
-    lists.push({ offsets: found, count: found.reduce((sum, offset) => sum + index.postingsCount(offset), 0) })
+    const offsets = listed(index, matcher.name, matcher.setMatches)
+    if (offsets.length === 0) return none
+    lists.push({ offsets, count: total(index, offsets) })
   }
   lists.sort((a, b) => a.count - b.count)
   // A pattern with few values leaves few series; `a!=""` with all values does not
@@ -29,7 +30,7 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
   let series: Uint32Array
   if (lists.length > 0) {
     series = union(index, lists[0]!.offsets)
-    for (let i = 1; i < lists.length && series.length > 0; i++) series = both(series, union(index, lists[i]!.offsets))
+    for (let i = 1; i < lists.length && series.length > 0; i++) series = within(index, series, lists[i]!.offsets)
   } else {
     const first = tests.findIndex((test) => !test.isEmptyMatch)
     if (first === -1) series = index.allPostings()
@@ -50,7 +51,7 @@ export function selectPostings(index: IndexReader, matchers: readonly CompiledMa
     } else {
       const offsets = passing(index, test)
       if (total(index, offsets) > series.length * entriesPerSeries) late.push(test)
-      else series = both(series, union(index, offsets))
+      else series = within(index, series, offsets)
     }
   }
   return late.length === 0 ? series : filterSeries(index, series, late)
@@ -69,6 +70,16 @@ function total(index: IndexReader, offsets: readonly number[]): number {
   return sum
 }
 
+/** The posting lists of those values that the index has. */
+function listed(index: IndexReader, name: string, values: readonly string[]): number[] {
+  const offsets: number[] = []
+  for (const value of values) {
+    const offset = value === '' ? -1 : index.table.find(name, value)
+    if (offset !== -1) offsets.push(offset)
+  }
+  return offsets
+}
+
 function passing(index: IndexReader, matcher: CompiledMatcher): number[] {
   const out: number[] = []
   const { prefix } = matcher
@@ -81,9 +92,7 @@ function passing(index: IndexReader, matcher: CompiledMatcher): number[] {
 
 /** For a matcher that a series without the label passes: posting lists of the values that do not pass. */
 function failing(index: IndexReader, matcher: CompiledMatcher): number[] {
-  if (matcher.isNegative && matcher.setMatches !== null) {
-    return matcher.setMatches.map((value) => (value === '' ? -1 : index.table.find(matcher.name, value))).filter((offset) => offset !== -1)
-  }
+  if (matcher.isNegative && matcher.setMatches !== null) return listed(index, matcher.name, matcher.setMatches)
   const out: number[] = []
   for (const [value, offset] of index.table.values(matcher.name)) if (!matcher.matches(value)) out.push(offset)
   return out
@@ -103,9 +112,12 @@ function union(index: IndexReader, offsets: readonly number[]): Uint32Array {
   return out.sort()
 }
 
-function both(a: Uint32Array, b: Uint32Array): Uint32Array {
-  const out = new Uint32Array(Math.min(a.length, b.length))
-  return out.subarray(0, intersect(a, b, out))
+/** The series that are in one of these posting lists. */
+function within(index: IndexReader, series: Uint32Array, offsets: readonly number[]): Uint32Array {
+  if (offsets.length === 1 && series.length <= searchedSeriesMax) return index.postingsAmong(offsets[0]!, series)
+  const others = union(index, offsets)
+  const out = new Uint32Array(Math.min(series.length, others.length))
+  return out.subarray(0, intersect(series, others, out))
 }
 
 /** The numbers of `a` that are not in `b`. Both are ascending. */

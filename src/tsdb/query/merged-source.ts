@@ -6,6 +6,7 @@ import type { CompiledMatcher } from '../../model/matching.ts'
 import { compileMatchers } from '../../model/matching.ts'
 import type { Labels } from '../../model/labels.ts'
 import { SampleColumns, type SelectHints, type SelectQuery, type SeriesSet, type SeriesSource } from '../../model/samples.ts'
+import { returnColumns, takeColumns } from '../../model/spare-columns.ts'
 import type { Head } from '../head/head.ts'
 import { readCount, readInOrder, readNewest, readSeries } from '../head/read.ts'
 import type { ReadView } from '../head/read-view.ts'
@@ -13,7 +14,7 @@ import { byCreation } from '../head/creation-order.ts'
 import { knownLabelsMax } from '../head/known-labels.ts'
 import { knownSelections, type Selection } from '../head/known-selections.ts'
 import { selectSeries } from '../head/select.ts'
-import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
+import { fewSeries, IdList, labelIdReader, LabelIds, type PartSet } from '../../model/label-ids.ts'
 import { LabelSets } from '../../model/label-sets.ts'
 import { seriesUnion } from './series-union.ts'
 
@@ -46,15 +47,11 @@ const readLate: HeadReader = (head, series, startMs, endMs, into) => {
 const readTimely: HeadReader = (head, series, startMs, endMs, into, capMs) =>
   readInOrder(head, series, startMs, Math.min(endMs, capMs), into)
 
-/** The head as a part, as far as the view shows it. @param only reads only late samples, or only the others. */
+/** The head as a part with its present time range, as far as the view shows it. @param only reads only late samples, or only the others. */
 export function headPart(head: Head, { view = null, shards = null }: SourceScope = {}, only?: 'late' | 'timely'): SeriesPart {
   return {
-    get minTime() {
-      return head.minTime
-    },
-    get maxTime() {
-      return head.maxTime
-    },
+    minTime: head.minTime,
+    maxTime: head.maxTime,
     select: (matchers, startMs, endMs, { newestOnly = false, inAnyOrder = false, names = null, countsOnly = false } = {}) => {
       const whole = countsOnly ? readCount : newestOnly ? readNewest : readSeries
       const read = only === 'late' ? readLate : only === 'timely' ? readTimely : whole
@@ -68,7 +65,7 @@ export function headPart(head: Head, { view = null, shards = null }: SourceScope
         isInCreationOrder,
         createdUs: (index) => head.created[found[index]!]!,
         labels: names === null ? allLabels : knownSelections(head).someLabels(selection, names, () => sharedLabels(head, names)),
-        idReader: (ids) => headIds(head, found, ids),
+        idReader: (ids) => (found.length <= fewSeries ? labelIdReader(allLabels, ids) : headIds(head, found, ids)),
         read: (index, into) => {
           into.clear()
           const series = found[index]!
@@ -126,8 +123,6 @@ function headIds(head: Head, found: Uint32Array, ids: LabelIds): (index: number,
  */
 export function mergedSource(head: Head, parts: () => readonly SeriesPart[], scope: SourceScope = {}): SeriesSource {
   const { view = null, fromMs = -Infinity } = scope
-  const whole = [headPart(head, scope)]
-  const [late, timely] = [headPart(head, scope, 'late'), headPart(head, scope, 'timely')]
   const select = (query: SelectQuery, compiled: readonly CompiledMatcher[], reservePeak: ReservePeak): PartSet => {
     const { endMs, inAnyOrder } = query
     const startOf = ({ isElsewhere = false }: SeriesPart): number => (isElsewhere ? query.startMs : Math.max(query.startMs, fromMs))
@@ -142,7 +137,9 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     const stored = others.filter(({ isPending, isRetired }) => isPending !== true && isRetired !== true)
     for (const part of [
       ...pending,
-      ...(stored.length > 0 && head.outOfOrder.size > 0 ? [late, ...stored, timely] : [...stored, ...whole]),
+      ...(stored.length > 0 && head.outOfOrder.size > 0
+        ? [headPart(head, scope, 'late'), ...stored, headPart(head, scope, 'timely')]
+        : [...stored, headPart(head, scope)]),
       ...retired,
     ]) {
       const startMs = startOf(part)
@@ -152,6 +149,7 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
       setBytes += set.length * (startMs <= part.minTime && endMs >= part.maxTime ? selectedBytes.ofWholePart : selectedBytes.ofRange)
       if (sets.length > 1) reservePeak(setBytes)
     }
+    if (sets.length === 0) return emptySet
     const isSummarized = Boolean(query.summary) && sets.some((set) => set.readSummary !== undefined)
     if (sets.length === 1) return isSummarized ? summarized(sets[0]!) : sets[0]!
     const merged = mergeSets(sets, isSummarized, (bytes) => reservePeak(setBytes + bytes))
@@ -168,6 +166,8 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     },
   }
 }
+
+const emptySet: PartSet = { length: 0, labels: () => [], idReader: () => () => {}, read: () => {} }
 
 /** The memory of a series in the set of one part. For a range within a block, the set also has the place of its chunk. */
 const selectedBytes = { ofWholePart: 4, ofRange: 12 }
@@ -200,9 +200,10 @@ function summarized(set: PartSet): PartSet {
 /** Merges sets that are sorted by time as far as possible. Among samples with the same time, that of the later set counts. */
 function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak: ReservePeak): PartSet {
   const { ids, merged, starts, first, last, next } = seriesUnion(sets, reservePeak)
-  const part = new SampleColumns()
+  let part: SampleColumns | null = null
   /** Returns false if the series has to be read without summaries. */
   const read = (index: number, into: SampleColumns, withSummaries: boolean): boolean => {
+    part ??= takeColumns()
     part.reusedBuckets = into.reusedBuckets
     let hasSummary = false
     for (let at = first[index]!, s = 0, target = into; ; at = next[at]!, target = part) {
@@ -237,6 +238,10 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
     read: (index, into) => {
       if (!isSummarized || !read(index, into, true)) read(index, into, false)
     },
+    close: () => {
+      if (part !== null) returnColumns(part)
+      part = null
+    },
   }
 }
 
@@ -252,6 +257,7 @@ function inCreationOrder(set: PartSet): PartSet {
       return (index, into) => reader(order[index]!, into)
     },
     read: (index, into) => set.read(order[index]!, into),
+    close: () => set.close?.(),
   }
 }
 

@@ -1,6 +1,6 @@
 // Finds the series that several parts of the data have in common, which takes a read of all their labels.
 // A rule over a day selects the same series from dozens of blocks at each evaluation, so the union of unchanged selections is cached.
-import { growTo } from '../../base/grow-column.ts'
+import { firstCapacity, growTo } from '../../base/grow-column.ts'
 import type { ReservePeak } from '../../base/query-memory/peak.ts'
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { IdList, LabelIds, type PartSet } from '../../model/label-ids.ts'
@@ -47,8 +47,8 @@ function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesU
   const merged = new LabelSets(ids)
   const starts = new Uint32Array(sets.length)
   const next = new Uint32Array(total)
-  let first = new Uint32Array(256)
-  let last = new Uint32Array(256)
+  let first = new Uint32Array(firstCapacity)
+  let last = new Uint32Array(firstCapacity)
   const list = new IdList()
   let entry = 0
   sets.forEach((set, s) => {

@@ -5,6 +5,7 @@ import { finishSteps } from '../../../src/base/steps.ts'
 import { compareLabels, labelValue } from '../../../src/model/labels.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
+import { Cursor } from '../../../src/tsdb/block/cursor.ts'
 import { FileWriter } from '../../../src/tsdb/block/file-writer.ts'
 import { newCompaction } from '../../../src/tsdb/block/meta.ts'
 import { pageBytes, PageCache, PagedFile } from '../../../src/tsdb/block/pages.ts'
@@ -119,8 +120,10 @@ it('a file is read as it was written, in pieces of any size', () => {
   const file = new PagedFile(disk, cache, '/file')
   for (let i = 0; i < 300; i++) {
     const offset = Math.max(0, rng.below(model.length / pageBytes) * pageBytes + rng.below(3) - 1)
-    const length = pick(rng, sizes)
-    expect(model.subarray(offset, offset + length).equals(file.readUpTo(offset, length)), `${length} bytes at ${offset}`).toBe(true)
+    const length = Math.min(pick(rng, sizes), model.length - offset)
+    const { bytes, at, end } = file.seek(new Cursor(), offset, length)
+    for (const read of [file.read(offset, length), bytes.subarray(at, end)])
+      expect(model.subarray(offset, offset + length).equals(read), `${length} bytes at ${offset}`).toBe(true)
     expect(cache.residentBytes).toBeLessThanOrEqual(4 * pageBytes)
   }
 })
