@@ -138,8 +138,9 @@ function filterSeries(index: IndexReader, series: Uint32Array, tests: readonly C
   const out = new Uint32Array(series.length)
   let n = 0
   outer: for (const ref of series) {
-    index.seriesLabels(ref, entry)
     for (let t = 0; t < tests.length; t++) {
+      // Read for each test, because other queries may run during one, and use `entry` too
+      index.seriesLabels(ref, entry)
       if (!passes(index, tests[t]!, verdicts[t]!)) continue outer
     }
     out[n++] = ref

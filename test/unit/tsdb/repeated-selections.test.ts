@@ -5,11 +5,13 @@ import { threadCaches } from '../../../src/base/memory/thread-caches.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
 import { printLabels } from '../../../src/model/labels.ts'
 import { equals } from '../../../src/model/matcher.ts'
+import { compileMatchers } from '../../../src/model/matching.ts'
 import { PageCache } from '../../../src/tsdb/block/pages.ts'
 import { BlockReader } from '../../../src/tsdb/block/reader.ts'
 import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
 import { knownPostingsMax } from '../../../src/tsdb/index/known-postings.ts'
+import { searchedSeriesMax } from '../../../src/tsdb/index/select.ts'
 import { mergedSource } from '../../../src/tsdb/query/merged-source.ts'
 import { seriesUnion } from '../../../src/tsdb/query/series-union.ts'
 import { readAll, writeBlock } from '../../support/tsdb/blocks.ts'
@@ -87,4 +89,30 @@ it('selections and their unions are kept up to a size', () => {
   const union = (value) => seriesUnion([block.select({ matchers: [{ name: 'n', kind: '!=', value }], startMs: 0, endMs: 1 })], () => {})
   expect([union('0').merged.count, union('0') === union('0')]).toEqual([knownPostingsMax, true])
   expect([union('').merged.count, union('') === union('')]).toEqual([knownPostingsMax + 1, false])
+})
+
+function blockWith(labelSets) {
+  const disk = new MemoryDisk()
+  const rows = labelSets.map((labels) => ({ labels, samples: [[0, 1]] }))
+  return BlockReader.open(disk, new PageCache(1 << 20), `/data/${writeBlock(disk, '/data', rows).ulid}`)
+}
+
+it.each([1, searchedSeriesMax, searchedSeriesMax + 1])('a list of %i series is intersected with a longer one', (count) => {
+  const block = blockWith(range(200).map((n) => ({ a: `${1_000 + n}`, few: `${n >= 200 - count}`, odd: `${n % 2}` })))
+  for (const odd of [0, 1]) {
+    const set = block.select({ matchers: [equals('few', 'true'), equals('odd', `${odd}`)], startMs: 0, endMs: 0 })
+    expect(range(set.length).map((i) => set.labels(i)[1] - 1_000)).toEqual(range(200).filter((n) => n >= 200 - count && n % 2 === odd))
+  }
+})
+
+it('a selector finds its series although another query runs while it tests a pattern', () => {
+  const block = blockWith(range(20).map((n) => ({ __name__: `m${n}`, a: `${n}x`, b: `${n}x` })))
+  const selector = (n) =>
+    compileMatchers([equals('__name__', `m${n}`), ...['a', 'b'].map((name) => ({ name, kind: '=~', value: `${n}.+` }))])
+  const [metric, a, b] = selector(3)
+  const matches = (value) => {
+    block.selectCompiled(selector(4), 0, 0)
+    return a.matches(value)
+  }
+  expect(block.selectCompiled([metric, { ...a, matches }, b], 0, 0).length).toBe(1)
 })
