@@ -10,14 +10,14 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { isBuilt } from '../../src/cli/build/inputs.js'
-import { comparedServers } from '../support/bench/compared-servers.ts'
+import { comparedServers, otherBuilds } from '../support/bench/compared-servers.ts'
 import { installations, startMachines, stoppedAtEnd } from '../support/bench/installations.ts'
 import { startNats } from '../support/nats/server.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
-import { node, root } from '../support/server.ts'
+import { root } from '../support/server.ts'
 import { cpuOf, mebibytesOf } from '../support/usage.ts'
 
-const { BENCH, CORES = '2,8,64', OTHERS = '', WARM_UP = 270, MEASURED = 300, ALERTMANAGER = 'prometheus-alertmanager' } = process.env
+const { BENCH, CORES = '2,8,64', WARM_UP = 270, MEASURED = 300, ALERTMANAGER = 'prometheus-alertmanager' } = process.env
 const rows = process.env['ROWS']?.split(',') ?? [...Object.keys(installations), 'hive']
 const [own, ...peers] = comparedServers
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0)
@@ -31,10 +31,7 @@ const withCores = (name, command, cores) => ({
 })
 const ownPrograms = CORES.split(',').map((cores) => withCores('promhive', own.command, cores))
 const usualCores = CORES.split(',')[1] ?? CORES
-const otherPrograms = OTHERS.split(',')
-  .filter(Boolean)
-  .map((other) => other.split('='))
-  .map(([name, launcher]) => withCores(name, [...(launcher.endsWith('.js') ? [node] : []), launcher, 'serve'], usualCores))
+const otherPrograms = otherBuilds.map(({ name, command }) => withCores(name, command, usualCores))
 
 /** Returns null if the program cannot run this configuration. */
 async function startServer({ name, command: [file, ...args], isVictoria, isOwn, env }, configOf, more = []) {

@@ -15,7 +15,7 @@ import { gunzipSync } from 'node:zlib'
 import { expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
 import { isBuilt } from '../../src/cli/build/inputs.js'
-import { comparedServers, startCompared } from '../support/bench/compared-servers.ts'
+import { comparedServers, otherBuilds, startCompared } from '../support/bench/compared-servers.ts'
 import {
   everydayJobs,
   isCounter,
@@ -27,16 +27,12 @@ import {
 } from '../support/bench/everyday-data.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 import { difference } from '../support/query-responses.ts'
-import { node, root } from '../support/server.ts'
+import { root } from '../support/server.ts'
 import { cpuStopwatch, mebibytesOf } from '../support/usage.ts'
 
-const { BENCH, SCALE = 1, MEMORY, QUERIES, OTHERS = '', DATA, IDLE_SECONDS = 180 } = process.env
+const { BENCH, SCALE = 1, MEMORY, QUERIES, DATA, IDLE_SECONDS = 180 } = process.env
 const [own, ...peers] = comparedServers
-const others = OTHERS.split(',')
-  .filter(Boolean)
-  .map((other) => other.split('='))
-  .map(([name, launcher]) => ({ name, command: [node, launcher, 'serve'] }))
-const programs = [...peers, ...[...others, own].map((program) => ({ ...program, isPromhive: true }))]
+const programs = [...peers, ...[...otherBuilds, own].map((program) => ({ ...program, isPromhive: true }))]
 /** The later figures are medians of the rounds after the warm-up. */
 const [rounds, warmUpRounds] = [8, 3]
 

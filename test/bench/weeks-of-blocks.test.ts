@@ -1,9 +1,11 @@
 // CPU time and memory of a dashboard's queries over blocks, beside Prometheus 3 (PROMETHEUS=… names the program). Answers must be equal.
 // With BENCH=1 three weeks of 4,000 series, and all queries three times; otherwise five days of 500 series, and all queries once.
+// OTHERS adds further builds of Promhive: NAME=LAUNCHER, comma-separated.
 import { execFileSync } from 'node:child_process'
 import { cpSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
+import { otherBuilds } from '../support/bench/compared-servers.ts'
 import { freePort, installed, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, program } from '../support/server.ts'
 import { blockMs, writeWeeks } from '../support/tsdb/weeks.ts'
@@ -109,12 +111,15 @@ it.skipIf(!hasPeer)('queries over weeks of blocks (needs Prometheus 3)', { timeo
   const theirs = await measure(prometheus)
   const own = await measure(node, program, 'serve')
   if (isLarge) {
-    const row = ([name, value]) => [
-      name,
-      ...[value, theirs.figures.get(name)].map((one) => one.toFixed(1)),
-      (value / theirs.figures.get(name)).toFixed(2),
+    const builds = [{ name: 'Promhive', ...own }]
+    for (const { name, command } of otherBuilds) builds.push({ name, ...(await measure(...command)) })
+    const row = ([what, wanted]) => [
+      what,
+      wanted.toFixed(1),
+      ...builds.map(({ figures }) => `${figures.get(what).toFixed(1)} (${(figures.get(what) / wanted).toFixed(2)})`),
     ]
-    console.log(['what | Promhive | Prometheus | ratio', ...Array.from(own.figures, (figure) => row(figure).join(' | '))].join('\n'))
+    const rows = [['what', 'Prometheus', ...builds.map(({ name }) => name)], ...Array.from(theirs.figures, row)]
+    console.log(rows.map((cells) => cells.join(' | ')).join('\n'))
   }
   for (const [name] of requests) {
     const [found, wanted] = [own, theirs].map(({ answers }) => (name.startsWith('topk') ? valuesByStep : itemsOf)(answers.get(name)))

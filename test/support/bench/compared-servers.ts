@@ -14,6 +14,13 @@ export const comparedServers = [
   ...peers.map((path) => ({ name: basename(path), command: [path], isVictoria: basename(path).includes('victoria') })),
 ]
 
+/** Further builds of Promhive, such as an earlier release, from OTHERS: NAME=LAUNCHER, comma-separated. */
+export const otherBuilds = (process.env['OTHERS'] ?? '')
+  .split(',')
+  .filter(Boolean)
+  .map((other) => other.split('='))
+  .map(([name, launcher]) => ({ name, command: [...(launcher.endsWith('.js') ? [node] : []), launcher, 'serve'] }))
+
 function usedBytes(path: string): number {
   try {
     return readFileSync(path).findLastIndex((byte) => byte !== 0) + 1
