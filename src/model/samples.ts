@@ -75,6 +75,25 @@ export class SampleColumns {
   }
 }
 
+/** Columns that wait for `takeColumns`. A selector needs one, and merging the parts of its series another. */
+const sparesMax = 2
+/** Longer columns are left to the garbage collector. These take 512 KiB. */
+const spareCapacityMax = 1 << 15
+const spares: SampleColumns[] = []
+
+/** Empty columns, of an earlier selector if possible. For a few series, allocating and growing them takes longer than decoding. */
+export function takeColumns(): SampleColumns {
+  return spares.pop() ?? new SampleColumns()
+}
+
+/** Optional. Nothing may refer to the columns' arrays afterwards. */
+export function returnColumns(columns: SampleColumns): void {
+  if (spares.length === sparesMax || columns.times.length > spareCapacityMax) return
+  columns.clear()
+  columns.reusedBuckets = null
+  spares.push(columns)
+}
+
 /** The closed ranges [end − widthMs, end] that the steps of a query look at, with end = firstEndMs + k · stepMs. */
 export type StepWindows = Readonly<{ firstEndMs: number; stepMs: number; widthMs: number }>
 

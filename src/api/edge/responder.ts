@@ -1,6 +1,6 @@
 // Passes an ApiResponse to Fastify, as one buffer or as a stream of its parts, and compresses it.
 import { pipeline, Readable } from 'node:stream'
-import { createDeflate, createGzip, deflate, deflateSync, gzip, gzipSync, type ZlibOptions } from 'node:zlib'
+import { createDeflate, createGzip, deflate, gzip, gzipSync, type ZlibOptions } from 'node:zlib'
 import type { FastifyReply, onSendHookHandler } from 'fastify'
 import { utf8Bytes } from '../../base/bytes.ts'
 import type { ApiResponse } from './envelope.ts'
@@ -58,7 +58,7 @@ async function* slices(parts: readonly Uint8Array[], rest: ApiResponse['rest'], 
   yield* sliced(utf8Bytes(text))
 }
 
-/** zlib allocates and clears its tables for each body, so they should not be larger than it. Small chunks come from Node's pool. */
+/** zlib allocates and clears its tables for each body, so they should not be larger than it. */
 function optionsForSmall(bytes: number): ZlibOptions {
   const windowBits = Math.ceil(Math.log2(bytes))
   return { level, windowBits, memLevel: windowBits - 8, chunkSize: bytes >> 2 }
@@ -72,8 +72,8 @@ export const compress: onSendHookHandler = (request, reply, payload, next) => {
   const encoding = accepted.find((name) => name === 'gzip' || name === 'deflate')
   if (encoding === undefined) return next()
   reply.removeHeader('Content-Length').raw.setHeader('Content-Encoding', encoding)
-  if (payload instanceof Uint8Array && payload.length < threadBytesMin)
-    return next(null, (encoding === 'gzip' ? gzipSync : deflateSync)(payload, optionsForSmall(payload.length)))
+  if (encoding === 'gzip' && payload instanceof Uint8Array && payload.length < threadBytesMin)
+    return next(null, gzipSync(payload, optionsForSmall(payload.length)))
   if (!(payload instanceof Readable)) return (encoding === 'gzip' ? gzip : deflate)(payload, { level }, next)
   const compressor = (encoding === 'gzip' ? createGzip : createDeflate)(streaming)
   // The pipeline passes errors on to the compressor, where Fastify handles them.

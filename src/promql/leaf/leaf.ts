@@ -4,7 +4,7 @@
 //            → operators with scalars, and functions
 //            → rows of a vector | partial aggregate
 import type { SampleColumns, SeriesSet, SeriesSource, StepWindows, SummaryKind } from '../../model/samples.ts'
-import { returnColumns, takeColumns } from '../../model/spare-columns.ts'
+import { returnColumns, takeColumns } from '../../model/samples.ts'
 import { firstAfter, newestSamples } from '../../kernels/window.ts'
 import { ReusedBuckets, unpoolAll } from '../../model/bucket-pool.ts'
 import type { Histogram } from '../../model/histogram.ts'

@@ -291,7 +291,8 @@ describe('compression', () => {
   for (const [accept, encoding] of rows) {
     for (const [size, copies] of [
       ['small', 0],
-      ['large', 1],
+      ['medium', 1],
+      ['large', 5],
       ['streamed', 100],
     ] as const) {
       it(`${size} answers for ${JSON.stringify(accept)}`, () =>
