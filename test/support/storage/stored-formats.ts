@@ -30,6 +30,7 @@ import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
 import { snapshotVersion } from '../../../src/tsdb/head/snapshot.ts'
 import { Manifests } from '../../../src/storage/worker/repair/manifests.ts'
+import { storedRecords } from './stored-records.ts'
 
 const startMs = 1_700_000_000_000
 const digest = (bytes) => createHash('sha256').update(bytes).digest('hex').slice(0, 16)
@@ -109,6 +110,7 @@ export async function storedFormats() {
       'record on NATS': digest(encodeRecord(record, 1, 1)),
       'remote write positions on NATS': digest(encodeSent({ owner: 1, endpoints })),
       'meta.json': digest(encodeMeta(meta)),
+      ...Object.fromEntries(Object.entries(await storedRecords()).map(([name, bytes]) => [name, digest(bytes)])),
       ...Object.fromEntries(filesBelow('/data/promhive').map((path) => [path.slice('/data/'.length), digest(contentOf(path))])),
     },
   }
