@@ -5,6 +5,7 @@ import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, symlinkSync
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { beforeAll, describe, expect, it } from 'vitest'
+import { startWebhooks } from '../support/access/webhooks.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { node, root } from '../support/server.ts'
 import { skipReason } from './skip-reason.ts'
@@ -18,24 +19,45 @@ function newFolder(name) {
   return join(directory.path, name)
 }
 
-/** @returns the build information of the server. */
+/** The main job: a scrape, a query, a rule and a notification. @returns the build information of the server. */
 async function expectServer(promhive, folder, env = {}) {
   const address = `127.0.0.1:${await freePort()}`
   const config = join(folder, 'prometheus.yml')
-  writeFileSync(config, `scrape_configs: [{job_name: a, scrape_interval: 1s, static_configs: [{targets: ['${address}']}]}]`)
+  const pager = await startWebhooks()
+  const jobs = [{ job_name: 'a', static_configs: [{ targets: [address] }] }]
+  writeFileSync(
+    config,
+    JSON.stringify({ global: { scrape_interval: '1s', evaluation_interval: '1s' }, rule_files: ['rules.yml'], scrape_configs: jobs }),
+  )
+  writeFileSync(
+    join(folder, 'rules.yml'),
+    "groups: [{ name: g, rules: [{ alert: Up, expr: up == 1, annotations: { job: '{{ $labels.job }}' } }] }]",
+  )
+  writeFileSync(join(folder, 'alertmanager.yml'), pager.config('/'))
   const server = new Process(
     promhive,
-    [`--config.file=${config}`, `--storage.tsdb.path=${folder}/data`, `--web.listen-address=${address}`],
+    [
+      `--config.file=${config}`,
+      `--storage.tsdb.path=${folder}/data`,
+      `--web.listen-address=${address}`,
+      `--alertmanager.config.file=${folder}/alertmanager.yml`,
+      '--alertmanager.web.listen-address=127.0.0.1:0',
+    ],
     env,
   )
   const get = async (path) => (await fetch(`http://${address}${path}`)).text()
   try {
     await until('it has scraped itself', async () => server.ended || (await get('/api/v1/query?query=up')).includes(',"1"]'), 120_000)
     expect(server.ended, server.log).toBe(false)
+    expect(await until('it has notified', () => pager.at('/')[0], 120_000)).toMatchObject({
+      status: 'firing',
+      commonAnnotations: { job: 'a' },
+    })
     expect(await get('/overview')).toContain('<script type="module"')
     return JSON.parse(await get('/api/v1/status/buildinfo')).data
   } finally {
     await server.stop('SIGKILL')
+    await pager.stop()
   }
 }
 
