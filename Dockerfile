@@ -20,6 +20,7 @@ RUN mkdir -p /etc/ssl/certs && node -p "tls.rootCertificates.join(os.EOL)" >/etc
 # The owner may replace the compiled code in dist/ if it does not suit the processor
 COPY --from=build --chown=node:node /program /promhive
 COPY --chown=node:node examples /promhive/examples
+COPY docs/migration.md /promhive/docs/
 COPY image /promhive/image
 ARG VERSION=0.5.0
 ARG REVISION=""

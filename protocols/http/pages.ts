@@ -45,6 +45,9 @@ export const pagesOfPrometheus: Pages = {
   account: { title: 'Account' },
 }
 
+/** What `promhive try` has in addition. */
+export const pagesOfTrial: Pages = { trial: { title: 'Trial report', group: '', wholeServer: true } }
+
 export const pagesOfAlertmanager: Pages = {
   notifications: { title: 'Notifications', group: '' },
   silences: { title: 'Silences', group: '' },

@@ -5,7 +5,7 @@
 /** With a single arena, storage workers would wait for each other. */
 export const arenasMax = '2'
 
-const servers = ['serve', 'alertmanager', 'pushgateway']
+const servers = ['serve', 'try', 'alertmanager', 'pushgateway']
 const restarted = 'PROMHIVE_RESTARTED'
 
 /** Returns only if this process is to go on. Its id, arguments and standard streams stay the same. */

@@ -19,7 +19,7 @@ if (command === 'alertmanager') setLightFlags()
 // Without a handler, SIGHUP would end the program. The handler has nothing to do, because the configuration is read later
 if (isServe) process.on('SIGHUP', () => {})
 // The clock's timers do not keep a process alive, and a start may wait for one before it has a worker or a socket
-if (isServe || command === 'alertmanager' || command === 'pushgateway') setInterval(() => {}, 2 ** 30)
+if (isServe || command === 'try' || command === 'alertmanager' || command === 'pushgateway') setInterval(() => {}, 2 ** 30)
 
 /**
  * Reports an error of the system that no command expects, such as one while code is loaded. Other errors are bugs, and keep their stack.
@@ -57,6 +57,7 @@ const main = built ? 'main.cjs' : 'main.ts'
 
 const usage = `promhive <command> [flags]
 
+  try           see Promhive on the data of your Prometheus, and compare the two; changes nothing
   init          write the configuration and the first alerts for this machine; with --service, also start a service
   add           check a machine or a web site, and monitor it
   remove        stop monitoring it
@@ -80,6 +81,7 @@ async function run() {
   if (isServe) return (await load('serve')).serve(command === 'serve' ? rest : [command, ...rest], threads)
   if (command === 'pushgateway') return (await load('pushgateway')).pushgateway(rest)
   if (command === 'alertmanager') return (await load('alertmanager')).alertmanager(rest)
+  if (command === 'try') return (await load('try')).trial(rest)
   if (command === 'tool') return (await load('tool')).tool(rest)
   if (command === 'cluster') return (await load('tool')).cluster(rest)
   if (command === 'init' || command === 'add' || command === 'remove') return (await load('tool')).setup(command, rest)

@@ -7,7 +7,7 @@ import { caller, isTenant, may } from './server/caller.ts'
 import { useClockOffset } from './server/clock.ts'
 import { editsRoutes, hasAlertmanager, hasHistory, isHive, showsAlertmanager, type Flags, FlagsContext } from './server/flags.ts'
 import { useKeyboard } from './navigation/keyboard.ts'
-import { loadPage, pages } from './pages.ts'
+import { isTrial, loadPage, pages } from './pages.ts'
 import { Navigation } from './shell/navigation.tsx'
 import { Notices } from './shell/notices.tsx'
 import { applyTheme } from './browser/theme.ts'
@@ -91,6 +91,11 @@ function App() {
       <div class={styles.page}>
         <Notices path={serves === 'alertmanager' ? 'api/promhive/notices' : 'api/v1/notifications'} />
         <WrongClock />
+        {isTrial && (
+          <Notice kind="info">
+            This is a <a href="trial">trial</a>. It notifies nobody, and keeps nothing when it ends.
+          </Notice>
+        )}
         <main id="content" tabIndex={-1}>
           {problem !== '' ? (
             <Notice kind="bad">

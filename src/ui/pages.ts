@@ -1,9 +1,11 @@
 // All pages by their addresses, each with a function that loads it.
 import type { ComponentType } from 'preact'
-import { pagesOfAlertmanager, pagesOfPrometheus } from '../../protocols/http/pages.ts'
+import { pagesOfAlertmanager, pagesOfPrometheus, pagesOfTrial } from '../../protocols/http/pages.ts'
 import { serves } from './navigation/address.ts'
 
-export const pages = serves === 'alertmanager' ? pagesOfAlertmanager : pagesOfPrometheus
+export const isTrial = 'trial' in document.documentElement.dataset
+
+export const pages = serves === 'alertmanager' ? pagesOfAlertmanager : { ...(isTrial && pagesOfTrial), ...pagesOfPrometheus }
 
 export async function loadPage(name: string): Promise<ComponentType> {
   const file = pages[name]!.file ?? name

@@ -39,6 +39,18 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
     for (const target of ['prometheus', 'alertmanager', 'pushgateway'] as const) images[target] = await buildImage(target)
   }, buildMsMax)
 
+  it('runs a trial beside a server, and removes its directory', async () => {
+    const server = await serve(images.promhive, {})
+    await server.output('promhive try http://localhost:9090 --web.listen-address=:9099 >/tmp/log 2>&1 & echo $! >/tmp/pid')
+    await until('it prints a report', () => server.output('grep "Next step" /tmp/log'), 60_000, 300)
+    const get = (path) => server.output(`wget -qO- http://localhost:9099/${path}`)
+    expect(JSON.parse(await get('api/promhive/trial')).data).toMatchObject({ progress: '', problems: [] })
+    expect(await get('trial')).toContain('data-trial')
+    expect(await get('api/promhive/trial/migration.md')).toContain('# Migration')
+    await server.output('ls -d /tmp/promhive-try-* && kill $(cat /tmp/pid)')
+    await until('its directory is gone', () => server.output('! ls -d /tmp/promhive-try-*'), 30_000, 300)
+  })
+
   describe('in place of prom/prometheus', () => {
     it('uses its configuration, volume and user, and passes the usual health checks', async () => {
       const volumes = { '/prometheus': await existingVolume(images.prometheus, 65534, writeBlock('.')) }

@@ -29,13 +29,15 @@ export async function applicationPage(
   caller: Caller | null,
   title = '',
   consoles = '',
+  isTrial = false,
 ): Promise<ApiResponse | null> {
   const found = (await assets?.find(page)) ?? null
   if (found === null) return null
   const text = new TextDecoder().decode(found.bytes)
   const named = title === '' ? text : text.replace(/<title>[^<]*/, () => `<title>${escapeHtml(title)}`)
   const data = (name: string, value: string): string => (value === '' ? '' : `data-${name}="${escapeHtml(value)}" `)
-  const attributes = data('consoles', consoles) + data('caller', caller === null ? '' : JSON.stringify(caller.data()))
+  const attributes =
+    data('consoles', consoles) + data('trial', isTrial ? 'true' : '') + data('caller', caller === null ? '' : JSON.stringify(caller.data()))
   const body = named.replace('<html ', () => `<html ${attributes}`)
   // the page contains the names of its scripts, which change with their content, so it must not be cached across an update
   const headers = { 'Content-Security-Policy': policy, 'Cache-Control': caller === null ? 'no-cache' : 'no-store' }

@@ -6,7 +6,7 @@ import type { PairOptions } from '../../pairs/election/pair-appender.ts'
 import type { Appender } from '../../model/appender.ts'
 import type { AssetsBackend } from '../edge/application.ts'
 import type { ProfilesBackend } from '../edge/profiles.ts'
-import type { Handler } from '../edge/routes.ts'
+import type { Handler, Route } from '../edge/routes.ts'
 import type { AdminBackend } from './admin-routes.ts'
 import type { BacktestBackend } from './backtest-routes.ts'
 import type { ClusterBackend } from './cluster-routes.ts'
@@ -63,6 +63,8 @@ export interface ApiBackend {
    * Null if there is no Alertmanager, or if it has other users than this API.
    */
   readonly alertmanager: ((key: string) => Handler | null) | null
+  /** The routes of the report, if this server is a trial. */
+  readonly trialRoutes?: readonly Route[]
 }
 
 export type Edge = EdgeOf<ApiBackend>

@@ -20,7 +20,7 @@ const get = ['GET']
 export function manageRoutes(edge: Edge): Route[] {
   const { agent } = edge.options
   const shown = Object.entries(pagesOfPrometheus).filter(([, page]) => !agent || isForAgents(page))
-  const pages = [...shown.map(([name]) => `/${name}`), ...(agent ? ['/agent'] : [])]
+  const pages = [...shown.map(([name]) => `/${name}`), ...(agent ? ['/agent'] : []), ...(edge.backend.trialRoutes ? ['/trial'] : [])]
   return [...redirectRoutes(edge, pages), ...processRoutes(edge), ...lifecycleRoutes(edge), ...pageRoutes(edge, pages)]
 }
 
@@ -226,7 +226,14 @@ function escapeQuery(query: string): string {
 async function page({ backend, options }: Edge, { caller }: ApiRequest, externalPath: string): Promise<ApiResponse> {
   const title = options.pageTitle === defaultApiOptions.pageTitle ? '' : options.pageTitle
   return (
-    (await applicationPage(backend.ui, 'index.html', caller, title, backend.consoles?.indexPath.slice(1))) ?? {
+    (await applicationPage(
+      backend.ui,
+      'index.html',
+      caller,
+      title,
+      backend.consoles?.indexPath.slice(1),
+      backend.trialRoutes !== undefined,
+    )) ?? {
       status: 200,
       contentType: 'text/html; charset=utf-8',
       body: landingPage(options.pageTitle, externalPath, backend.status.buildInfo()),

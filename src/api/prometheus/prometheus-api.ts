@@ -211,6 +211,7 @@ function prometheusRoutes(edge: Edge): ApiRoute[] {
     ...dashboardEditRoutes(edge),
     ...scoped((own) => federateRoute(own, counters)),
     ...manageRoutes(edge),
+    ...(edge.backend.trialRoutes ?? []),
     {
       methods: ['OPTIONS'],
       path: '/api/v1/*',

@@ -26,6 +26,7 @@ const entries = {
   alertmanager: 'cli/alertmanager/main.ts',
   pushgateway: 'cli/pushgateway/main.ts',
   amtool: 'cli/amtool/main.ts',
+  try: 'cli/try/main.ts',
   sim: 'cli/sim/main.ts',
   chaos: 'cli/chaos/main.ts',
 }
@@ -46,8 +47,8 @@ export async function build(target = join(root, 'dist')): Promise<void> {
   rmSync(draft, { recursive: true, force: true })
   const modules = new Set<string>()
   await bundle(modules, entries.serve, { dir: join(draft, 'cli/serve'), codeSplitting: { groups: serverGroups() } })
-  // Both programs start storage workers, so both need these files. Modules that a thread loads later have other names there
-  for (const program of ['serve', 'tool']) {
+  // These programs start storage workers, so each needs these files. Modules that a thread loads later have other names there
+  for (const program of ['serve', 'tool', 'try']) {
     await bundle(modules, entries.thread, { dir: join(draft, 'cli', program), chunkFileNames: 'thread-[name].cjs' })
   }
   for (const thread of ['worker', 'history'] as const) {
@@ -57,7 +58,7 @@ export async function build(target = join(root, 'dist')): Promise<void> {
     await bundle(modules, entries[program], { dir: join(draft, 'cli', program), codeSplitting: false })
   }
   // These programs should use little memory, so code that they may never need has files of its own
-  for (const program of ['alertmanager', 'pushgateway'] as const)
+  for (const program of ['alertmanager', 'pushgateway', 'try'] as const)
     await bundle(modules, entries[program], { dir: join(draft, 'cli', program) })
   await buildLibraries(root, join(draft, 'lib'))
   // Sources of the web application are not compared at a start, because programs that run from the sources serve dist/ui/ as well

@@ -6,6 +6,7 @@
 //   dist/cli/amtool/      those for an Alertmanager
 //   dist/cli/alertmanager/, pushgateway/   those servers, and what they load later
 //   dist/cli/sim/         the simulation
+//   dist/cli/try/         `promhive try`
 //   dist/cli/chaos/       `promhive chaos`
 //   dist/lib/             what other programs import, with its types (see libraries.ts)
 //   dist/cli/worker.cjs   the program of a storage worker; history-thread.cjs that of the thread that reads a bucket

@@ -5,6 +5,7 @@ import { pushgatewayFlagTable } from '../../config/pushgateway-flags.ts'
 import { serveFlagTable } from '../../config/serve-flags.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { completionScript, shells, treeOfCommand, treeOfTable } from './script.ts'
+import { trialFlagTable } from '../../trial/flags.ts'
 
 /** @param others returns the command lines of all commands that are not servers, by name. */
 export function completionCommand(io: ToolIo, others: () => Promise<Readonly<Record<string, Command>>>): Command {
@@ -17,6 +18,7 @@ export function completionCommand(io: ToolIo, others: () => Promise<Readonly<Rec
       const serve = treeOfTable(serveFlagTable)
       const commands = {
         serve,
+        try: treeOfTable([...trialFlagTable, ...serveFlagTable]),
         alertmanager: treeOfTable(alertmanagerFlagTable),
         pushgateway: treeOfTable(pushgatewayFlagTable),
         ...Object.fromEntries(Object.entries(await others()).map(([name, command]) => [name, treeOfCommand(command)])),

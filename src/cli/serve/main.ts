@@ -9,8 +9,6 @@ import type { FeatureName } from '../../config/features.ts'
 import { parseServeFlags, needlessFlags, unsupportedFlags } from '../../config/serve-flags.ts'
 import { nodeCompute } from '../../ports/node/compute.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
-import { limitGarbage } from '../../ports/node/garbage-limit.ts'
-import { growthPercent, setHeapFlags, setSmallHeapFlags } from '../../ports/node/heap-flags.js'
 import { flushLogs, nodeLogger, type LogFormat, type LogLevel } from '../../ports/node/logger.ts'
 import { loadMachineZone } from '../../ports/node/machine-zone.ts'
 import { nameSourcesInStacks } from '../../ports/node/source-places.ts'
@@ -29,6 +27,7 @@ import { storageWorker } from '../../server/storage/storage-worker.ts'
 import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
 import { workersOf } from './workers.ts'
+import { tuneHeap } from './heap.ts'
 
 /** Features that `serve` supports; then features of Prometheus that need no switch here. */
 const actedOnFeatures: ReadonlySet<FeatureName> = new Set<FeatureName>([
@@ -216,12 +215,10 @@ function logFlagNotices(parsed: ParsedFlags, logger: Logger): void {
   }
 }
 
-const smallLimitBytes = 2 ** 31
-
 /** Starts the servers, and stops them when `ended` resolves or one fails. Returns the exit code. */
 async function run(
   server: PrometheusServer,
-  { limitBytes }: Settings['memory'],
+  memory: Settings['memory'],
   pushgateway: PushgatewayServer | null,
   ended: Promise<unknown>,
   loadRest: () => Promise<void>,
@@ -229,10 +226,7 @@ async function run(
 ): Promise<number> {
   try {
     await server.listen()
-    setHeapFlags()
-    // By default, V8 lets each thread keep more than a hundred megabytes of garbage
-    if (limitBytes <= smallLimitBytes) setSmallHeapFlags()
-    limitGarbage(limitBytes, limitBytes <= smallLimitBytes ? growthPercent.small : growthPercent.usual)
+    tuneHeap(memory)
     await server.start()
     await pushgateway?.start()
     keepCompiledLater(loadRest)

@@ -70,6 +70,19 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
   verb(program, 'hash-password', 'Reads a password, and prints its hash for basic_auth_users.', async () =>
     (await import('../init/password.ts')).printHash(io),
   )
+  verb(
+    group(program, 'dashboards', 'Moves dashboards.'),
+    'import <grafana-url> <directory>',
+    'Saves the dashboards of a Grafana into a directory for --web.dashboards. Overwrites no edited file.',
+    async (url: string, directory: string, flags: { tokenFile: string; 'http.config.file': string }) =>
+      (await import('./import-dashboards.ts')).importDashboards(
+        { url, tokenFile: flags.tokenFile, httpConfigFile: flags['http.config.file'] },
+        directory,
+        io,
+      ),
+  )
+    .option('--token-file <file>', 'file with the token of a service account; otherwise GRAFANA_TOKEN is used', '')
+    .option('--http.config.file <file>', httpConfigHelp, '')
   debugCommands(group(program, 'debug', 'Fetches profiles and metrics of a server into debug.tar.gz.'), verb, io)
   pushCommands(group(program, 'push', 'Writes to a server.'), verb, io)
   testCommands(group(program, 'test', 'Unit tests.'), verb, features, io)

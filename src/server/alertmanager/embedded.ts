@@ -16,6 +16,7 @@ import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 import type { OwnAlertmanager } from '../../../actors/alertmanager/own-alertmanager.ts'
 import { AlertmanagerServer, type Host } from './server.ts'
 import { alertmanagerSettings } from './settings.ts'
+import type { AlertmanagerTrial } from './outside.ts'
 
 export type EmbeddedAlertmanager = Readonly<{
   start: (host: Pick<Host, 'notices' | 'store' | 'hive' | 'incidents' | 'incidentRoutes'>) => Promise<void>
@@ -35,6 +36,7 @@ export function embeddedAlertmanager(
   dataDirectory: string,
   access: AccessFile | null,
   logger: Logger,
+  trial?: AlertmanagerTrial,
 ): EmbeddedAlertmanager {
   const destinations = new Destinations(flags['alertmanager.allowed-destination'].filter((text) => text !== ''))
   const own = embeddedAlertmanagerFlagTable.flatMap((flag) => {
@@ -52,7 +54,7 @@ export function embeddedAlertmanager(
   if (files !== withoutFallback) files.loadFirst(() => checkAlertmanagerFiles(flags['alertmanager.config.file'], files))
   const usesCopy = files.usesCopy()
   const settings = alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8, budgetOf(flags).limitBytes)
-  const server = new AlertmanagerServer(settings, logger, access, files)
+  const server = new AlertmanagerServer(settings, logger, access, files, trial)
   return {
     async start(host) {
       await server.start({ ...host, destinations, separatesGroups: flags['web.enable-config-api'] })

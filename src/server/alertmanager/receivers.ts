@@ -9,6 +9,7 @@ import type { ConfigFiles } from '../../config/config-files.ts'
 import { labelsFromObject } from '../../model/labels.ts'
 import type { OpenedReceivers } from '../../../actors/alertmanager/alertmanager.ts'
 import { loadTemplates } from './config-file.ts'
+import type { Receiver } from '../../alerting/notification.ts'
 
 export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
   Readonly<{
@@ -19,11 +20,13 @@ export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
     localZone: TimeZone
     /** Without a slash at the end. */
     externalUrl: string
+    /** Replaces each integration, in a trial. */
+    standIn?: ((receiver: Receiver) => Receiver) | undefined
   }>
 
 /** @throws PromhiveError CONFIG_INVALID if a template file cannot be read, or is invalid. */
 export function openConfiguredReceivers(config: AlertmanagerConfig, used: ReadonlySet<string>, deps: ReceiverOpening): OpenedReceivers {
-  const { templateFiles, localZone, externalUrl, clock, logger } = deps
+  const { templateFiles, localZone, externalUrl, clock, logger, standIn = (receiver) => receiver } = deps
   const glob = (pattern: string): readonly string[] => templateFiles.glob(pattern, (warning) => logger.warn({}, warning))
   const templates = loadTemplates(config, { ...templateFiles, glob }, clock, localZone)
   const confined = config.saved && confinedPorts(deps, deps.destinations ?? new Destinations([]))
@@ -31,7 +34,7 @@ export function openConfiguredReceivers(config: AlertmanagerConfig, used: Readon
     receivers: new Map(
       config.receivers
         .filter(({ name }) => used.has(name))
-        .map((receiver) => [receiver.name, openReceivers(receiver, { ...deps, ...confined, templates })]),
+        .map((receiver) => [receiver.name, openReceivers(receiver, { ...deps, ...confined, templates }).map(standIn)]),
     ),
     routeLabels({ route, labels }, alerts) {
       const written = labelsFromObject(route.labels)

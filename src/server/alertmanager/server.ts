@@ -20,14 +20,8 @@ import { loadAlertmanagerConfig, parseAlertmanagerConfig, type AlertmanagerConfi
 import type { DocumentStore } from '../../documents/store.ts'
 import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
-import { nodeDisk } from '../../ports/node/disk.ts'
-import { nodeHttp } from '../../ports/node/http/http.ts'
-import { nodeKafkaProducer } from '../../ports/node/kafka.ts'
-import { openLineFile } from '../../ports/node/line-file.ts'
-import { nodeMail } from '../../ports/node/mail.ts'
 import { nodeProfiler } from '../../ports/node/profiler.ts'
 import { nodeRandom } from '../../ports/node/random.ts'
-import { nodeSockets } from '../../ports/node/sockets.ts'
 import { tracedHttp } from '../../tracing/traced-http.ts'
 import type { Tracing } from '../../tracing/tracing.ts'
 import type { AccessFile } from '../../access/access-file.ts'
@@ -47,13 +41,14 @@ import { alertmanagerBackend } from './backend.ts'
 import { readClusterTls } from './cluster-tls.ts'
 import { checked } from './config-file.ts'
 import type * as OfConfigs from './kubernetes-configs.ts'
-import { dialMetrics } from '../connection-metrics.ts'
 import { listenAddresses } from '../listen-addresses.ts'
 import { SavedRoutes } from './saved-routes.ts'
 import type { AlertmanagerSettings } from './settings.ts'
 import type { Notices } from '../../alerting/storage-problems.ts'
 import { commandLineForApi } from '../../config/serve-flags.ts'
 import { requestLimits } from '../request-limits.ts'
+import type { AlertmanagerOutside } from '../../ports/outside.ts'
+import { alertmanagerOutside, type AlertmanagerTrial } from './outside.ts'
 
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
@@ -87,11 +82,8 @@ export class AlertmanagerServer {
   readonly #clock = nodeClock()
   readonly #random = nodeRandom()
   readonly #metrics = new MetricsRegistry()
-  readonly #http = nodeHttp({
-    environment: process.env,
-    userAgent: `Alertmanager/${alertmanagerVersion}`,
-    countsOf: dialMetrics(this.#metrics),
-  })
+  readonly #outside: AlertmanagerOutside
+  readonly #trial: AlertmanagerTrial | undefined
   readonly #tracing: Tracing
   readonly #reload: ReturnType<typeof reloadMetrics>
   /** The configuration at the start. */
@@ -114,14 +106,22 @@ export class AlertmanagerServer {
   #hasUnappliedConfigs = false
 
   /** Reads the configuration. Throws CONFIG_INVALID. @param hostAccess the access file of the server that contains this Alertmanager */
-  constructor(settings: AlertmanagerSettings, logger: Logger, hostAccess: AccessFile | null = null, files = withoutFallback) {
+  constructor(
+    settings: AlertmanagerSettings,
+    logger: Logger,
+    hostAccess: AccessFile | null = null,
+    files = withoutFallback,
+    trial?: AlertmanagerTrial,
+  ) {
+    this.#outside = alertmanagerOutside(this.#metrics, trial)
+    this.#trial = trial
     this.#files = files
     this.#hostAccess = hostAccess
     this.#settings = settings
     this.#logger = logger
     this.#reload = reloadMetrics(this.#metrics)
     this.#first = this.#load()
-    const ports = { clock: this.#clock, random: this.#random, http: this.#http, metrics: this.#metrics, logger }
+    const ports = { clock: this.#clock, random: this.#random, http: this.#outside.http, metrics: this.#metrics, logger }
     this.#tracing = openTracing('alertmanager', alertmanagerVersion, ports)
     this.#metrics.collect(processMetrics(this.#clock.nowMs(), apiVersionInfo, 'alertmanager'))
   }
@@ -134,18 +134,19 @@ export class AlertmanagerServer {
   /** Rejects with CONFIG_INVALID for invalid receivers and templates, and with UNAVAILABLE if it cannot listen at an address. */
   async start(host?: Host): Promise<void> {
     this.#hostNotices = host?.notices
+    if (this.#trial !== undefined) this.#shown.set('This is a trial. It notifies nobody, and keeps nothing when it ends.', [])
     const { options, flags, routePrefix } = this.#settings
     const [clock, logger, metrics] = [this.#clock, this.#logger, this.#metrics]
     const ownSecret = { path: `${this.#settings.dataDirectory}/cookie-secret` }
     const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock, logger, ownSecret }))
     metrics.collect(() => access?.metrics() ?? [])
     const config = flags['kubernetes.configs'] ? await this.#followConfigs() : this.#first
-    const disk = nodeDisk()
+    const { disk, sockets, mail, openKafka, openLineFile } = this.#outside
     this.#open = await openAlertmanager(this.#settings, config, {
       clock,
       random: this.#random,
       disk,
-      sockets: nodeSockets(),
+      sockets,
       logger,
       metrics,
       notices: this.#notices,
@@ -153,8 +154,9 @@ export class AlertmanagerServer {
       tenancy: () => ({ label: access?.current().scopeLabel ?? '', separatesGroups: host?.separatesGroups ?? false }),
       receivers: {
         ...(host && { destinations: host.destinations }),
-        http: tracedHttp(this.#http, this.#tracing),
-        mail: nodeMail(),
+        http: tracedHttp(this.#outside.http, this.#tracing),
+        mail,
+        standIn: this.#trial?.standIn,
         files: disk,
         environment: process.env,
         templateFiles: this.#files,
@@ -162,7 +164,7 @@ export class AlertmanagerServer {
       },
       events: {
         openFile: openLineFile,
-        openKafka: nodeKafkaProducer,
+        openKafka,
         print: (text) => process.stdout.write(text),
         instance: hostname(),
       },
@@ -233,7 +235,7 @@ export class AlertmanagerServer {
 
   async #followConfigs(): Promise<AlertmanagerConfig> {
     this.#ofConfigs = await import('./kubernetes-configs.ts')
-    const ports = { clock: this.#clock, http: this.#http, metrics: this.#metrics, logger: this.#logger }
+    const ports = { clock: this.#clock, http: this.#outside.http, metrics: this.#metrics, logger: this.#logger }
     this.#configs = this.#ofConfigs.followConfigs(
       this.#settings,
       () => this.#file().text,

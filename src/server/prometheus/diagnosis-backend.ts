@@ -20,7 +20,7 @@ export function diagnoseQuery(deps: ReadDependencies, request: DiagnosisRequest,
   const { timeMs, origin } = request
   const scope = request.scope?.matchers
   const { queries } = readBackends(deps)
-  const reads = selectorReads(withScope(shardsQueryable(deps.storage()), scope), signal)
+  const reads = selectorReads(withScope(deps.diagnosed?.() ?? shardsQueryable(deps.storage()), scope), signal)
   const options = { nowMs: deps.clock.nowMs(), lookbackMs: queries.lookbackMs, owner: [], nativeAsClassic: promql.nativeAsClassic }
   const { externalLabels } = deps.loaded().config.global
   return new EmptyResult({

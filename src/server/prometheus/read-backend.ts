@@ -21,6 +21,8 @@ export type ReadDependencies = Readonly<{
   loaded: () => Loaded
   storage: () => Storage
   queries: () => QueryService
+  /** Where diagnoses look for series. Default: in the shards. */
+  diagnosed?: () => Queryable
 }>
 
 export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries' | 'series'> {

@@ -61,6 +61,8 @@ import type { QueryFunction } from '../../rules/querying.ts'
 import { tenantsOf } from '../../model/scope.ts'
 import { limitOfTenant } from '../../config/tenant-limits.ts'
 import { batchCostMax } from '../../query/rule-vectors.ts'
+import type { TargetPorts } from '../../ports/outside.ts'
+import type { Queryable } from '../../query/queryable.ts'
 
 export type RolePorts = Readonly<{
   clock: Clock
@@ -70,6 +72,10 @@ export type RolePorts = Readonly<{
   /** An HTTP client for requests that are traced; default: requests are not traced. */
   tracedHttp?: Http
   tracer?: Tracer
+  /** Default: targets are found and scraped through the general ports. */
+  targets?: TargetPorts
+  /** In a trial, adds the samples of Prometheus, in place of `remote_read`. */
+  withPast?: ((own: Queryable) => Queryable) | undefined
   /** The label whose values are the tenants; default: there are none. */
   scopeLabel?: () => string
   resolver: Resolver
@@ -136,7 +142,7 @@ export function createQueries(
   return new QueryService({
     clock,
     metrics,
-    queryable: withRemoteRead(own, remote),
+    queryable: ports.withPast?.(own) ?? withRemoteRead(own, remote),
     isolation,
     log,
     active,
@@ -250,7 +256,7 @@ export function createScrapes(
   const appender = storage.appender.lingering()
   const [stored, failed] = [() => onAppended(true), () => onAppended(false)]
   const { flags, features } = settings
-  const { clock, random, http, hive, metrics, logger } = ports
+  const { clock, random, hive, metrics, logger } = ports
   const scrapeLogger = logger.child({ component: 'scrape manager' })
   return new ScrapeManager({
     clock,
@@ -270,7 +276,7 @@ export function createScrapes(
       () => storage.workers.headBytes,
       () => storage.workers.freeBytes(),
     ),
-    http,
+    http: targetPorts(ports).scrapeHttp,
     logger: scrapeLogger,
     features: {
       createdTimestampZeroIngestion: features.has('created-timestamp-zero-ingestion'),
@@ -352,11 +358,16 @@ async function metadataOf({ settings: { features }, loaded }: RoleContext, reque
   return [...byMetric.values()]
 }
 
+function targetPorts({ targets, http, sockets, programs }: RolePorts): TargetPorts {
+  return targets ?? { scrapeHttp: http, discoveryHttp: http, kubernetesHttp: http, sockets, programs }
+}
+
 export function createDiscoveryPorts(ports: RolePorts): Omit<DiscoveryPorts, 'trouble'> {
-  const { clock, disk, http, resolver, sockets, keys, watcher, environment, hostname, metrics, logger } = ports
+  const { discoveryHttp: http, kubernetesHttp, sockets, programs } = targetPorts(ports)
+  const { clock, disk, resolver, keys, watcher, environment, hostname, metrics, logger } = ports
   const log = logger.child({ component: 'discovery manager' })
   const machine = { clock, disk, http, resolver, sockets, keys, watcher, hostname, environment }
   const ofDiscovery = discoveryMetrics(metrics)
-  const kubernetes = new SharedWatches({ http: namedHttp(http, 'kubernetes_sd'), clock, programs: ports.programs }, ofDiscovery.kubernetes)
+  const kubernetes = new SharedWatches({ http: namedHttp(kubernetesHttp, 'kubernetes_sd'), clock, programs }, ofDiscovery.kubernetes)
   return { ...machine, kubernetes, log, metrics: ofDiscovery, userAgent }
 }

@@ -11,7 +11,7 @@ import type { Logger } from '../../base/logger.ts'
 import { budgetMetrics } from '../../base/memory/memory-budget.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import type { AccessFile } from '../../access/access-file.ts'
-import { dialMetrics, listenerMetrics } from '../connection-metrics.ts'
+import { listenerMetrics } from '../connection-metrics.ts'
 import { limitThreadCaches } from '../../base/memory/thread-caches.ts'
 import { startApi, type PrometheusApi } from '../../api/prometheus/prometheus-api.ts'
 import { Notifications, notices } from '../../api/prometheus/notifications.ts'
@@ -21,16 +21,11 @@ import type { Clock, Timer } from '../../ports/clock.ts'
 import type { Compute } from '../../ports/compute.ts'
 import type { Profiler } from '../../ports/profiler.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
-import { nodeDisk } from '../../ports/node/disk.ts'
 import { LoopWatch } from '../../ports/node/loop-watch.ts'
 import type { LogLevel } from '../../ports/node/logger.ts'
-import { nodeHttp } from '../../ports/node/http/http.ts'
 import { nodeKeys } from '../../ports/node/keys.ts'
-import { nodePrograms } from '../../ports/node/programs.ts'
 import { nodeRandom } from '../../ports/node/random.ts'
-import { openLineFile } from '../../ports/node/line-file.ts'
 import { nodeResolver } from '../../ports/node/resolver.ts'
-import { nodeSockets } from '../../ports/node/sockets.ts'
 import { nodeWatcher } from '../../ports/node/watcher.ts'
 import { decompressors } from '../storage/decompressors.ts'
 import type { EmbeddedAlertmanager } from '../alertmanager/embedded.ts'
@@ -80,6 +75,8 @@ import { ruleChecks } from './rule-checks.ts'
 import type { FallbackFiles } from '../fallback-files.ts'
 import { randomId } from '../../ports/random.ts'
 import { noteRunWithoutBucket } from '../../data-directory/origin.ts'
+import type { ServerOutside } from '../../ports/outside.ts'
+import { serverOutside, type ServerTrial } from './outside.ts'
 
 export type ServerDependencies = Readonly<{
   loaded: Loaded
@@ -100,6 +97,7 @@ export type ServerDependencies = Readonly<{
   onQuit: () => void
   /** Applies `runtime.log_level`. */
   setLogLevel: (level: LogLevel) => void
+  trial?: ServerTrial
 }>
 
 const learnPausesEveryMs = 60_000
@@ -122,14 +120,9 @@ export class Server {
   readonly #logger: Logger
   readonly #deps: ServerDependencies
   readonly #clock: Clock = nodeClock()
-  readonly #disk = nodeDisk()
   readonly #random = nodeRandom()
   readonly #metrics = new MetricsRegistry()
-  readonly #http = nodeHttp({
-    environment: process.env,
-    userAgent: `Prometheus/${buildInfo.version}`,
-    countsOf: dialMetrics(this.#metrics),
-  })
+  readonly #outside: ServerOutside
   readonly #tracing: Tracing
   readonly #receiving: Receiving
   readonly #notifications: Notifications
@@ -158,9 +151,10 @@ export class Server {
     this.#logger = logger
     this.#deps = deps
     const [clock, metrics] = [this.#clock, this.#metrics]
+    const { disk, http } = (this.#outside = serverOutside(metrics, deps.trial))
     this.#receiving = new Receiving(clock, deps.member?.hive ?? null, settings.memory.headBytes)
     this.#watch = new LoopWatch(logger)
-    const ports = { disk: this.#disk, clock, random: this.#random, logger: logger.child({ component: 'documents' }) }
+    const ports = { disk, clock, random: this.#random, logger: logger.child({ component: 'documents' }) }
     this.#documents = new SavedDocuments(settings.dataDirectory, {
       ...ports,
       hive: deps.member?.hive ?? null,
@@ -169,7 +163,7 @@ export class Server {
     const hive = deps.member?.storage.incidentGossip ?? null
     this.#incidents = new Incidents(settings, { ...ports, logger, hive, scopeLabel: this.#scopeLabel })
     if (!settings.isAgent) metrics.collect(() => this.#incidents.metrics())
-    this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http: this.#http, metrics, logger })
+    this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http, metrics, logger })
     this.#notifications = new Notifications(() => clock.nowMs(), settings.flags['web.max-notifications-subscribers'], metrics)
     this.#teamRules = new TeamRules({
       saved: new SavedGroups(this.#documents.store('rules'), ruleChecks(settings.promql), clock, logger),
@@ -180,7 +174,7 @@ export class Server {
     })
     this.#configuration = new ConfigurationInUse({
       loaded: deps.loaded,
-      read: (before) => loadConfigurationSteps(settings, before, deps.configFiles),
+      read: (before) => deps.trial?.read(before) ?? loadConfigurationSteps(settings, before, deps.configFiles),
       apply: (now, before) => this.#apply(now, before).then(() => deps.configFiles.applied()),
       follow: async (effective) => {
         await opened(this.#opened).roles.follow(effective)
@@ -212,7 +206,7 @@ export class Server {
       const { otlpReceiver } = await import('./otlp.ts')
       this.#otlp = otlpReceiver({ ...this.#backendDependencies(), logger: logger.child({ component: 'web' }) })
     }
-    const backend = apiBackend(this.#backendDependencies())
+    const backend = (this.#deps.trial?.backend ?? apiBackend)(this.#backendDependencies())
     this.#incidentRoutes = incidentRoutes(backend, 'alertmanager')
     this.#api = await startApi(apiOptions(this.#settings, this.#random), backend, {
       clock: this.#clock,
@@ -242,7 +236,7 @@ export class Server {
     this.#followSavedGroups()
     await this.#configuration.apply()
     if (flags['web.remote-write-receiver.replica-label'].length > 0)
-      await this.#api!.resumePairs(await openPairLog(dataDirectory, { disk: this.#disk, clock: this.#clock, logger: this.#logger }))
+      await this.#api!.resumePairs(await openPairLog(dataDirectory, { disk: this.#outside.disk, clock: this.#clock, logger: this.#logger }))
     roles.start()
     if (flags['kubernetes.dashboards'] !== '') await this.#followDashboards(roles.discoveryPorts)
     if (flags['kubernetes.monitors']) await this.#followMonitors(roles.discoveryPorts)
@@ -290,7 +284,7 @@ export class Server {
     const { isAgent, hasHistory, dataDirectory } = this.#settings
     const logger = this.#logger
     const { member, alertmanager, loaded, compute } = this.#deps
-    const [disk, clock, metrics, random] = [this.#disk, this.#clock, this.#metrics, this.#random]
+    const [disk, clock, metrics, random] = [this.#outside.disk, this.#clock, this.#metrics, this.#random]
     // data of a Prometheus must be imported before newer samples are appended
     const taken = isAgent
       ? null
@@ -323,17 +317,14 @@ export class Server {
     const roles = new Roles(this.#settings, storage, loaded, {
       clock,
       random,
-      disk,
-      http: this.#http,
-      tracedHttp: tracedHttp(this.#http, this.#tracing),
+      ...this.#outside,
+      withPast: this.#deps.trial?.withPast,
+      tracedHttp: tracedHttp(this.#outside.http, this.#tracing),
       tracer: this.#tracing,
       resolver: nodeResolver(),
-      sockets: nodeSockets(),
       keys: nodeKeys(),
       watcher: nodeWatcher(),
       environment: process.env,
-      programs: nodePrograms(),
-      openLineFile,
       scopeLabel: this.#scopeLabel,
       hostname: hostname(),
       metrics,
@@ -457,7 +448,7 @@ export class Server {
     const { SetupWarnings: Warnings, hasFilesystemBucket } = await import('../hive/setup-warnings.ts')
     this.#setupWarnings = new Warnings({
       settings: this.#settings,
-      isBucketDirectory: await hasFilesystemBucket(this.#settings, this.#disk),
+      isBucketDirectory: await hasFilesystemBucket(this.#settings, this.#outside.disk),
       config: () => this.#configuration.effective.config,
       discovered: () => roles.discovered(),
       membership,
@@ -532,7 +523,7 @@ export class Server {
     }
     return {
       settings: this.#settings,
-      disk: this.#disk,
+      disk: this.#outside.disk,
       clock: this.#clock,
       random: this.#random,
       metrics: this.#metrics,

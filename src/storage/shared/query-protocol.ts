@@ -53,7 +53,13 @@ export type QueryRequest = Readonly<{
 }>
 
 /** How the bucket is read. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest one in ms. */
-export type BucketOptions = Readonly<{ replicaLabels?: readonly string[]; resolution?: number | 'auto'; isRule?: boolean }>
+export type BucketOptions = Readonly<{
+  replicaLabels?: readonly string[]
+  resolution?: number | 'auto'
+  isRule?: boolean
+  /** In a trial: reads only the samples of Prometheus. */
+  isComparison?: boolean
+}>
 
 /** What a query has read. `perStep` is set if it was requested and promql-per-step-stats is on. */
 export type SampleCounts = Readonly<{
@@ -102,7 +108,7 @@ export type LeavesRequest = Readonly<{
   /** Whether the response may be bytes. */
   mayEncode?: boolean
   remote?: readonly (readonly RemoteColumns[])[]
-  /** Sent by nodes of earlier releases: for each leaf, the time from which the storage is used, because `remote` has earlier samples. */
+  /** Set by trials and earlier releases: for each leaf, the time from which the storage is used, because `remote` has earlier samples. */
   localFromMs?: readonly number[]
 }>
 /**

@@ -25,6 +25,7 @@ import {
 } from 'lucide'
 
 export const pageIcons: Readonly<Record<string, IconNode>> = {
+  trial: FlaskConical,
   overview: House,
   dashboards: LayoutDashboard,
   explore: Compass,

@@ -1,0 +1,83 @@
+// The report of `promhive try`, and the wording that its page and the terminal share.
+
+export const trialPath = '/api/promhive/trial'
+export const migrationGuidePath = `${trialPath}/migration.md`
+
+export const subjects = {
+  rule: 'Results of rules',
+  panel: 'Queries of panels',
+  definition: 'Definitions of rules',
+  target: 'Targets',
+  series: 'Counts of series',
+  alert: 'Alerts',
+} as const
+/** `version`: the two differ by a known change between versions of Prometheus. */
+export const verdicts = { equal: 'Equal', different: 'Different', version: 'Changed in Prometheus', unknown: 'Not compared' } as const
+export type Subject = keyof typeof subjects
+export type Verdict = keyof typeof verdicts
+
+/** Both links are relative, each to the URL of its server. */
+export type Outcome = Readonly<{ verdict: Verdict; detail: string; links?: Readonly<{ ours: string; theirs: string }> }>
+export type Comparison = Outcome & Readonly<{ subject: Subject; name: string }>
+export type Remark = Readonly<{ name: string; detail: string }>
+export type Usage = Readonly<{ cores: number; memoryBytes: number }>
+
+export type TrialReport = Readonly<{
+  prometheus: Readonly<{ url: string; version: string }>
+  scrapes: boolean
+  /** What the first round of comparisons is doing; '' once it is complete. */
+  progress: string
+  /** Why parts of the report are missing or outdated. */
+  problems: readonly string[]
+  samplesRead: number
+  samplesMax: number
+  comparisons: readonly Comparison[]
+  obstacles: readonly Remark[]
+  /** Without figures, `note` says why. */
+  cost: Readonly<{ figures: Readonly<{ ours: Usage; theirs: Usage }> | null; note: string }>
+  cannotFire: readonly Remark[]
+  noisiest: readonly Remark[]
+  notified: readonly Remark[]
+  /** Flags and settings that `serve` would apply. */
+  switchedOff: readonly Remark[]
+}>
+
+export const withVerdict = (all: readonly Comparison[], wanted: Verdict): Comparison[] => all.filter(({ verdict }) => verdict === wanted)
+
+/** For each subject that has comparisons, their numbers in the order of `verdicts`. */
+export function tallyOf({ comparisons }: TrialReport): Readonly<{ title: string; counts: readonly number[] }>[] {
+  return Object.entries(subjects).flatMap(([key, title]) => {
+    const own = comparisons.filter(({ subject }) => subject === key)
+    return own.length === 0 ? [] : [{ title, counts: Object.keys(verdicts).map((one) => withVerdict(own, one as Verdict).length) }]
+  })
+}
+
+export function listsOf({ cannotFire, noisiest, notified }: TrialReport): (readonly [title: string, remarks: readonly Remark[]])[] {
+  const lists = { 'Rules that cannot fire': cannotFire, 'Noisiest rules of the last week': noisiest, 'Would have been notified': notified }
+  return Object.entries(lists).filter(([, { length }]) => length > 0)
+}
+
+/** Rows of name, Promhive's figure, that of Prometheus, and their ratio. */
+export function costRows({ cost: { figures } }: TrialReport): string[][] {
+  if (figures === null) return []
+  const row = (name: string, key: keyof Usage, text: (value: number) => string): string[] => {
+    const [ours, theirs] = [figures.ours[key], figures.theirs[key]]
+    return [name, text(ours), text(theirs), theirs > 0 ? `${(ours / theirs).toFixed(1)} ×` : '']
+  }
+  return [
+    row('CPU', 'cores', (cores) => `${(100 * cores).toFixed(1)} % of a core`),
+    row('Memory', 'memoryBytes', (bytes) => `${Math.round(bytes / 2 ** 20)} MiB`),
+  ]
+}
+
+export function nextStepOf({ comparisons, scrapes, progress, problems, obstacles }: TrialReport): string {
+  if (problems.length > 0) return 'This report is incomplete. Solve the problems at its top.'
+  if (progress !== '') return 'Let the comparison finish.'
+  if (withVerdict(comparisons, 'different').length > 0) return 'Find the cause of each difference before you migrate.'
+  if (!scrapes) return 'Run the trial with the flags and the --config.file of your Prometheus, to compare targets, alerts and cost.'
+  const isOpen = obstacles.length > 0 || comparisons.some(({ verdict }) => verdict !== 'equal')
+  return `${isOpen ? 'Check what is not equal or would not move. ' : ''}Let the trial run through a busy day, and then migrate.`
+}
+
+export const readingText = ({ samplesRead, samplesMax }: TrialReport): string =>
+  `Has read ${samplesRead.toLocaleString('en')} of at most ${samplesMax.toLocaleString('en')} samples.`

@@ -1,0 +1,32 @@
+// `promhive tool dashboards import`, and the connection to Grafana that `promhive try` shares with it.
+import { decodeText } from '../../base/text-file.ts'
+import { GrafanaApi } from '../../dashboards/grafana/api.ts'
+import { ImportedFiles } from '../../dashboards/grafana/imported-files.ts'
+import { serverOf } from './api-client.ts'
+import { exitCodes } from './check/io.ts'
+import { oneLine } from './terminal-text.ts'
+import { progressOf, sleep, toolPorts, type ToolIo } from './tool-io.ts'
+
+export type GrafanaAddress = Readonly<{ url: string; tokenFile: string; httpConfigFile: string }>
+
+export function openGrafana(address: GrafanaAddress, io: Pick<ToolIo, 'readFile'>): GrafanaApi {
+  const { base, options } = serverOf(address, io)
+  const credentials = (address.tokenFile === '' ? (process.env['GRAFANA_TOKEN'] ?? '') : decodeText(io.readFile(address.tokenFile))).trim()
+  const token = credentials === '' ? {} : { authorization: { type: 'Bearer', credentials, credentialsFile: '' } }
+  return new GrafanaApi(base, toolPorts.http.client({ ...options, ...token }), sleep)
+}
+
+export async function importDashboards(address: GrafanaAddress, directory: string, io: ToolIo): Promise<number> {
+  const grafana = openGrafana(address, io)
+  const files = new ImportedFiles(toolPorts.disk, directory)
+  const progress = progressOf(io)
+  const counts = { saved: 0, unchanged: 0, kept: 0 }
+  for await (const dashboard of grafana.dashboards((text) => progress(() => text))) {
+    const { path, result } = files.save(dashboard)
+    counts[result]++
+    if (result === 'kept') io.print(oneLine(`Kept ${path}, which was edited. Remove it to import "${dashboard.title}" again.`))
+  }
+  for (const { name, detail } of grafana.problems) io.printError(oneLine(`FAILED: "${name}": ${detail}`))
+  io.print(`${counts.saved} saved, ${counts.unchanged} unchanged, ${counts.kept} kept, ${grafana.problems.length} failed`)
+  return grafana.problems.length > 0 ? exitCodes.failure : exitCodes.success
+}

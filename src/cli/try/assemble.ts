@@ -1,0 +1,150 @@
+// Builds the server of a trial from the parts of `serve`, with confined ports and with Prometheus as a source.
+import { readFileSync } from 'node:fs'
+import { migrationGuidePath, trialPath, type Remark } from '../../../protocols/http/trial.ts'
+import { plain, success } from '../../api/edge/envelope.ts'
+import type { Route } from '../../api/edge/routes.ts'
+import type { ApiBackend } from '../../api/prometheus/backend.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { finishSteps } from '../../base/steps.ts'
+import type { GrafanaApi } from '../../dashboards/grafana/api.ts'
+import { ImportedFiles } from '../../dashboards/grafana/imported-files.ts'
+import { nodeCompute } from '../../ports/node/compute.ts'
+import { setThreadFlags } from '../../ports/node/heap-flags.js'
+import { nodeLogger, type LogFormat } from '../../ports/node/logger.ts'
+import { nodeProfiler } from '../../ports/node/profiler.ts'
+import { shardsQueryable } from '../../query/shards-queryable.ts'
+import { serverAccess } from '../../server/access.ts'
+import { embeddedAlertmanager } from '../../server/alertmanager/embedded.ts'
+import type { AlertmanagerTrial } from '../../server/alertmanager/outside.ts'
+import { savedDirectory } from '../../server/dashboard-files.ts'
+import { withoutFallback } from '../../server/fallback-files.ts'
+import { apiBackend, type BackendDependencies } from '../../server/prometheus/backend.ts'
+import { loadConfigurationSteps } from '../../server/prometheus/configuration.ts'
+import type { ServerTrial } from '../../server/prometheus/outside.ts'
+import { Server } from '../../server/prometheus/server.ts'
+import { openNodeStorage } from '../../server/storage/node-storage.ts'
+import { confinedAlertmanager, confinedServer, outputsOf, withoutOutputs } from '../../trial/confinement.ts'
+import { atInstant, ourEngine } from '../../trial/engines.ts'
+import { UnsentNotifications } from '../../trial/findings.ts'
+import { withPast } from '../../trial/source/queryable.ts'
+import { mirroredStatus } from '../../trial/source/status.ts'
+import { Trial, type TrialDependencies } from '../../trial/trial.ts'
+import { tuneHeap } from '../serve/heap.ts'
+import { workersOf } from '../serve/workers.ts'
+import type { TrialSettings } from './settings.ts'
+
+export type TrialSetup = TrialSettings &
+  Pick<TrialDependencies, 'prometheus' | 'samples' | 'facts' | 'unknownFlags' | 'clock'> &
+  Readonly<{ directory: string; grafana: GrafanaApi | null; onQuit: () => void }>
+
+export type RunningTrial = Readonly<{ trial: Trial; reload: () => Promise<unknown>; stop: () => Promise<void> }>
+
+export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
+  const { settings, scrapes, directory, prometheus, clock } = setup
+  const { flags, dataDirectory } = settings
+  const logger = nodeLogger({ level: settings.logLevel, format: flags['log.format'] as LogFormat })
+  let outputs: readonly Remark[] = []
+  const read: ServerTrial['read'] = function* (before) {
+    const whole = yield* loadConfigurationSteps(settings, before)
+    outputs = outputsOf(whole)
+    return withoutOutputs(whole)
+  }
+  const loaded = finishSteps(read(null))
+  const access = await serverAccess(settings, () => null, logger)
+  const notifications = new UnsentNotifications()
+  const ofAlertmanager: AlertmanagerTrial = { confine: (ports) => confinedAlertmanager(ports, directory), standIn: notifications.standIn }
+  const alertmanager =
+    flags['alertmanager.config.file'] === '' ? null : embeddedAlertmanager(flags, dataDirectory, access, logger, ofAlertmanager)
+  const created = Promise.withResolvers<Trial>()
+  const backendOf = (deps: BackendDependencies): ApiBackend => {
+    const request = scrapes ? deps.request : mirroredStatus(deps.request, prometheus, clock)
+    const backend = apiBackend({ ...deps, request, diagnosed: () => deps.queries().queryable })
+    const trial = new Trial({
+      ...setup,
+      backend,
+      notifications,
+      features: settings.promql,
+      queries: deps.queries,
+      theirSeries: () => withPast(shardsQueryable(deps.storage()), { ...setup, untilMs: Infinity }),
+      switchedOff: () => [...setup.switchedOff, ...outputs],
+      importGrafana: async (onProgress) => (setup.grafana === null ? [] : importGrafana(setup.grafana, deps, onProgress)),
+      usage() {
+        const { user, system } = process.cpuUsage()
+        return { cpuSeconds: (user + system) / 1e6, memoryBytes: process.memoryUsage.rss() }
+      },
+    })
+    created.resolve(trial)
+    return { ...backend, trialRoutes: trialRoutes(trial, deps) }
+  }
+  setThreadFlags()
+  const compute = nodeCompute({ threads: [] })
+  const server = new Server(settings, logger, {
+    loaded,
+    configFiles: withoutFallback,
+    opening: openNodeStorage(settings, loaded, { compute, ...workersOf(flags, compute.cores) }, logger),
+    member: null,
+    alertmanager,
+    pushedGroups: undefined,
+    access,
+    compute,
+    profiler: nodeProfiler(compute, logger),
+    onQuit: setup.onQuit,
+    setLogLevel: (level) => logger.setLevel(level),
+    trial: {
+      confine: (ports) => confinedServer(ports, directory),
+      read,
+      withPast: (own) => withPast(own, { ...setup, untilMs: scrapes ? Math.floor(clock.nowMs()) : Infinity }),
+      backend: backendOf,
+    },
+  })
+  try {
+    await server.listen()
+    tuneHeap(settings.memory)
+    await server.start()
+  } catch (thrown) {
+    await server.stop().catch(() => {})
+    throw thrown
+  }
+  return {
+    trial: await created.promise,
+    reload: () => Promise.allSettled([server.reload(), alertmanager?.reload()]),
+    stop: () => server.stop(),
+  }
+}
+
+/** They become saved dashboards of the trial, so that those of --web.dashboards are shown too. */
+async function importGrafana(
+  grafana: GrafanaApi,
+  { disk, settings, documents }: BackendDependencies,
+  onProgress: (text: string) => void,
+): Promise<Remark[]> {
+  const files = new ImportedFiles(disk, savedDirectory(settings.dataDirectory))
+  for await (const dashboard of grafana.dashboards(onProgress)) {
+    files.save(dashboard)
+    documents.folder('sharedDashboards').onChange(dashboard.uid)
+  }
+  const rules = await grafana.alertRules().then(
+    (names) =>
+      names.map((name) => ({ name, detail: 'Grafana evaluates this alert rule. Keep Grafana for it, or move it to a rule file.' })),
+    (thrown: unknown) => [{ name: 'Alert rules of Grafana', detail: `They could not be listed. ${messageOf(thrown)}` }],
+  )
+  return [...grafana.problems, ...rules]
+}
+
+function trialRoutes(trial: Trial, { queries }: BackendDependencies): Route[] {
+  const reading = { methods: ['GET'], right: 'read', api: true } as const
+  const guide = new URL('../../../docs/migration.md', import.meta.url)
+  return [
+    { ...reading, path: trialPath, handler: () => success(trial.report()) },
+    { ...reading, path: migrationGuidePath, handler: () => plain(200, readFileSync(guide, 'utf8')) },
+    {
+      ...reading,
+      path: `${trialPath}/query`,
+      async handler({ form, cancellation }) {
+        const timeMs = Math.round(1000 * Number.parseFloat(form.first('time')))
+        if (!Number.isSafeInteger(timeMs)) throw new PromhiveError('BAD_REQUEST', 'invalid parameter "time": expected Unix seconds')
+        return success(await ourEngine(queries(), true, cancellation)(form.first('query'), atInstant(timeMs)))
+      },
+    },
+  ]
+}

@@ -1,0 +1,30 @@
+// The only directory to which a trial writes.
+import { mkdtempSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+
+const bytesMax = 2 * 2 ** 30
+/** Production may use the same file system. */
+const freeBytesMin = 256 * 2 ** 20
+
+/** Only its owner can read it. It is removed when the process exits, also after an uncaught error. */
+export function makeTrialDirectory(): string {
+  const directory = mkdtempSync(resolve(tmpdir(), 'promhive-try-'))
+  process.on('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
+  return directory
+}
+
+/** Why the trial must not write any more; null if it may. */
+export function whyFull(directory: string): string | null {
+  try {
+    const { bavail, bsize } = statfsSync(directory)
+    if (bavail * bsize < freeBytesMin)
+      return `less than ${freeBytesMin / 2 ** 20} MiB are free in ${tmpdir()}: set TMPDIR to another directory`
+    const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    const bytes = paths.reduce((sum, path) => sum + (statSync(join(directory, path), { throwIfNoEntry: false })?.size ?? 0), 0)
+    return bytes > bytesMax ? `its samples have reached ${bytesMax / 2 ** 30} GiB` : null
+  } catch {
+    // The storage has removed a directory meanwhile. The next check follows soon
+    return null
+  }
+}

@@ -1,0 +1,119 @@
+// Reads dashboards, folders, library panels and the names of alert rules from Grafana's HTTP API, one GET at a time.
+import type { Remark } from '../../../protocols/http/trial.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { limits } from '../../base/limits.ts'
+import type { HttpClient } from '../../ports/http.ts'
+import { jsonOrNull, recordOf, recordsOf, textOf, type Json } from '../json.ts'
+
+/** The JSON has its folder and its library panels, so that it needs no other file. */
+export type FetchedDashboard = Readonly<{ uid: string; title: string; json: Json }>
+
+const pageSize = 1_000
+const attemptsMax = 3
+const folderDepthMax = 8
+
+export class GrafanaApi {
+  /** What could not be read. */
+  readonly problems: Remark[] = []
+  readonly #url: string
+  readonly #client: HttpClient
+  readonly #sleep: (ms: number) => Promise<void>
+  readonly #libraryPanels = new Map<string, Json | null>()
+
+  constructor(url: string, client: HttpClient, sleep: (ms: number) => Promise<void>) {
+    this.#url = url
+    this.#client = client
+    this.#sleep = sleep
+  }
+
+  /** Throws if they cannot be listed. A dashboard that cannot be read completely is left out, and added to `problems`. */
+  async *dashboards(onProgress: (text: string) => void): AsyncGenerator<FetchedDashboard> {
+    const hits = await this.#search('dash-db')
+    const folders = await this.#search('dash-folder')
+    for (const [i, [uid, hit]] of [...hits].entries()) {
+      onProgress(`Reading dashboard ${i + 1} of ${hits.size} from Grafana`)
+      const title = textOf(hit['title'], uid)
+      try {
+        const dashboard = recordOf(recordOf(await this.#get(`dashboards/uid/${encodeURIComponent(uid)}`))['dashboard'])
+        if (Object.keys(dashboard).length === 0) throw new PromhiveError('DECODE', 'the response of Grafana has no dashboard')
+        const panels = 'rows' in dashboard || 'elements' in dashboard ? {} : { panels: dashboard['panels'] ?? [] }
+        yield {
+          uid,
+          title,
+          json: { ...dashboard, ...panels, uid, folderTitle: folderPath(hit, folders), __elements: await this.#elementsOf(dashboard) },
+        }
+      } catch (thrown) {
+        this.problems.push({ name: title, detail: messageOf(thrown) })
+      }
+    }
+  }
+
+  /** The rules that Grafana evaluates itself. Unlike the provisioning API, this path is open to viewers. */
+  async alertRules(): Promise<string[]> {
+    const names: string[] = []
+    const tokens = new Set([''])
+    for (const token of tokens) {
+      const page = token === '' ? '' : `?group_next_token=${encodeURIComponent(token)}`
+      const data = recordOf(recordOf(await this.#get(`prometheus/grafana/api/v1/rules${page}`))['data'])
+      for (const group of recordsOf(data['groups']))
+        for (const rule of recordsOf(group['rules'])) names.push(`${textOf(group['name'])} › ${textOf(rule['name'])}`)
+      tokens.add(textOf(data['groupNextToken']))
+    }
+    return names
+  }
+
+  /** Goes on until a page has nothing new, because permissions may shorten a page, and old versions ignore `page`. */
+  async #search(type: string): Promise<Map<string, Json>> {
+    const hits = new Map<string, Json>()
+    for (let [page, known] = [1, -1]; hits.size > known; page++) {
+      known = hits.size
+      const found = await this.#get(`search?type=${type}&limit=${pageSize}&page=${page}`)
+      if (!Array.isArray(found)) throw new PromhiveError('DECODE', 'the search of Grafana has returned no list: check its URL')
+      for (const hit of recordsOf(found)) hits.set(textOf(hit['uid']), hit)
+    }
+    return hits
+  }
+
+  async #elementsOf(dashboard: Json): Promise<Json> {
+    const outer = [...recordsOf(dashboard['panels']), ...recordsOf(dashboard['rows'])]
+    const panels = outer.flatMap((panel) => [panel, ...recordsOf(panel['panels'])])
+    const uids = panels.map((panel) => textOf(recordOf(panel['libraryPanel'])['uid'])).filter((uid) => uid !== '')
+    for (const uid of uids) {
+      if (this.#libraryPanels.has(uid)) continue
+      const response = await this.#get(`library-elements/${encodeURIComponent(uid)}`).catch((thrown: unknown) => {
+        // The panel was deleted, and the dashboard will say that it is missing
+        if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') return null
+        throw thrown
+      })
+      const { name, kind, model } = recordOf(recordOf(response)['result'])
+      this.#libraryPanels.set(uid, model === undefined ? null : { uid, name, kind, model })
+    }
+    return Object.fromEntries(uids.map((uid) => [uid, this.#libraryPanels.get(uid)] as const).filter(([, element]) => element !== null))
+  }
+
+  async #get(path: string): Promise<unknown> {
+    const request = { method: 'GET', url: `${this.#url}/api/${path}`, headers: { accept: 'application/json' }, timeoutMs: 30_000 } as const
+    for (let attempt = 1; ; attempt++) {
+      const { status, headers, body } = await this.#client.request({ ...request, bodyBytesMax: limits.dashboardBytesMax })
+      const json = jsonOrNull(body)
+      if (status === 200 && json !== null) return json
+      if ((status !== 429 && status < 500) || attempt === attemptsMax) {
+        const why =
+          status === 401
+            ? 'it needs a valid token of a service account, from GRAFANA_TOKEN or a file'
+            : textOf(recordOf(json)['message'], 'the response is not from its API')
+        throw new PromhiveError(
+          status === 404 ? 'NOT_FOUND' : 'UNAVAILABLE',
+          `Grafana responds to /api/${path.split('?')[0]} with status ${status}: ${why}`,
+        )
+      }
+      await this.#sleep(1000 * Math.min(30, Number(headers['retry-after']) || attempt))
+    }
+  }
+}
+
+function folderPath(hit: Json, folders: ReadonlyMap<string, Json>, depth = 0): string {
+  const folder = folders.get(textOf(hit['folderUid']))
+  if (folder === undefined || depth === folderDepthMax) return textOf(hit['folderTitle'])
+  return [folderPath(folder, folders, depth + 1), textOf(folder['title'])].filter((title) => title !== '').join('/')
+}

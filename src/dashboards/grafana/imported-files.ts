@@ -1,0 +1,39 @@
+// Saves dashboards from Grafana into a directory. A hidden file records what was written, so that a later import replaces only the files
+// that nobody has edited since. Files are named by uid, so that a dashboard keeps its file when it is renamed or moved.
+import { utf8Bytes } from '../../base/bytes.ts'
+import { md5 } from '../../base/digests.ts'
+import { replaceFile, type Disk } from '../../ports/disk.ts'
+import { jsonOrNull, recordOf } from '../json.ts'
+import type { FetchedDashboard } from './api.ts'
+
+const checksumOf = (bytes: Uint8Array): string => Buffer.from(md5(bytes)).toString('hex')
+
+export class ImportedFiles {
+  readonly #disk: Disk
+  readonly #directory: string
+  readonly #recordPath: string
+  readonly #checksums: Record<string, unknown>
+
+  constructor(disk: Disk, directory: string) {
+    this.#disk = disk
+    this.#directory = directory
+    this.#recordPath = `${directory}/.imported`
+    this.#checksums = disk.exists(this.#recordPath) ? { ...recordOf(jsonOrNull(disk.read(this.#recordPath))) } : {}
+  }
+
+  save({ uid, json }: FetchedDashboard): Readonly<{ path: string; result: 'saved' | 'unchanged' | 'kept' }> {
+    const disk = this.#disk
+    const name = `${encodeURIComponent(uid).replaceAll('.', '%2E')}.json`
+    const path = `${this.#directory}/${name}`
+    const bytes = utf8Bytes(`${JSON.stringify(json, null, 2)}\n`)
+    const [wanted, found] = [checksumOf(bytes), disk.exists(path) ? checksumOf(disk.read(path)) : null]
+    if (found !== null && found !== wanted && found !== this.#checksums[name]) return { path, result: 'kept' }
+    disk.makeDirectory(this.#directory)
+    if (found !== wanted) replaceFile(disk, path, bytes)
+    if (this.#checksums[name] !== wanted) {
+      this.#checksums[name] = wanted
+      replaceFile(disk, this.#recordPath, utf8Bytes(`${JSON.stringify(this.#checksums, null, 2)}\n`))
+    }
+    return { path, result: found === wanted ? 'unchanged' : 'saved' }
+  }
+}

@@ -1,0 +1,29 @@
+// Hands out the ports through which a Prometheus server reaches the outside.
+import type { ApiBackend } from '../../api/prometheus/backend.ts'
+import type { MetricsRegistry } from '../../base/metrics.ts'
+import type { Steps } from '../../base/steps.ts'
+import type { Loaded } from '../../config/loaded.ts'
+import { nodeDisk } from '../../ports/node/disk.ts'
+import { nodeHttp } from '../../ports/node/http/http.ts'
+import { openLineFile } from '../../ports/node/line-file.ts'
+import { nodePrograms } from '../../ports/node/programs.ts'
+import { nodeSockets } from '../../ports/node/sockets.ts'
+import type { ServerOutside } from '../../ports/outside.ts'
+import type { Queryable } from '../../query/queryable.ts'
+import { dialMetrics } from '../connection-metrics.ts'
+import type { BackendDependencies } from './backend.ts'
+import { buildInfo } from './build-info.ts'
+
+/** What `promhive try` replaces in a server. */
+export type ServerTrial = Readonly<{
+  confine: (ports: ServerOutside) => ServerOutside
+  read: (before: Loaded | null) => Steps<Loaded>
+  withPast: (own: Queryable) => Queryable
+  backend: (deps: BackendDependencies) => ApiBackend
+}>
+
+export function serverOutside(metrics: MetricsRegistry, trial: ServerTrial | undefined): ServerOutside {
+  const http = nodeHttp({ environment: process.env, userAgent: `Prometheus/${buildInfo.version}`, countsOf: dialMetrics(metrics) })
+  const ports = { http, disk: nodeDisk(), sockets: nodeSockets(), programs: nodePrograms(), openLineFile }
+  return trial?.confine(ports) ?? ports
+}

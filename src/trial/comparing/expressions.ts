@@ -1,0 +1,94 @@
+// Lets both engines evaluate an expression on the samples of Prometheus.
+import { trialPath, type Outcome } from '../../../protocols/http/trial.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Expr, PromqlFeatures } from '../../promql/ast.ts'
+import { printExpr } from '../../promql/print.ts'
+import { readExpression, selectorsOf } from '../../rules/expression.ts'
+import { isBefore } from '../source/prometheus.ts'
+import { hasCode } from '../source/samples.ts'
+import { knownChanges, rewritten } from './known-changes.ts'
+import { firstDifference, pointsOf, type Points } from './results.ts'
+
+/** `stepMs` is 0 for an instant query. */
+export type QueryRange = Readonly<{ startMs: number; endMs: number; stepMs: number }>
+/** Returns the `data` of the query API. */
+export type Evaluator = (query: string, range: QueryRange) => Promise<unknown>
+export type Engines = Readonly<{ ours: Evaluator; theirs: Evaluator; version: string; features: PromqlFeatures }>
+
+export const notCompared = (detail: string): Outcome => ({ verdict: 'unknown', detail })
+
+/** Never rejects. */
+export async function compareExpression(query: string, range: QueryRange, engines: Engines): Promise<Outcome> {
+  try {
+    return await compare(query, range, engines)
+  } catch (thrown) {
+    return notCompared(`The query failed: ${messageOf(thrown)}`)
+  }
+}
+
+async function compare(query: string, range: QueryRange, engines: Engines): Promise<Outcome> {
+  // Ours runs first, so that Prometheus does not evaluate what is beyond the bounds of a trial
+  let ours: Points
+  try {
+    ours = pointsOf(await engines.ours(query, range))
+  } catch (thrown) {
+    if (!hasCode(thrown, 'PROMQL_PARSE', 'PROMQL_EXECUTION')) throw thrown
+    await engines.theirs(query, range)
+    const links = resultLinks(query, range.endMs)
+    return messageOf(thrown).includes('"holt_winters"')
+      ? { verdict: 'version', detail: 'Since Prometheus 3.0, holt_winters is named double_exponential_smoothing.', links }
+      : { verdict: 'different', detail: `Only Promhive fails: ${messageOf(thrown)}`, links }
+  }
+  const theirs = pointsOf(await engines.theirs(query, range))
+  const { expr } = readExpression(query, engines.features)
+  const difference = firstDifference(ours, theirs)
+  if (difference === null) {
+    if (ours.size > 0) return { verdict: 'equal', detail: '' }
+    // Two empty results say little, so the values that a quiet alert filters are compared too
+    const operand = filteredOperand(expr)
+    return operand === null ? notCompared('Neither finds any data.') : compare(printExpr(operand), range, engines)
+  }
+  if (firstDifference(ours, pointsOf(await engines.ours(query, range))) !== null) return notCompared('Its samples were still arriving.')
+  const known = await knownCause(expr, range, engines)
+  const detail = known === null ? difference.text : `${known.detail} ${difference.text}`
+  return { verdict: known?.verdict ?? 'different', detail, links: resultLinks(query, difference.timeMs) }
+}
+
+function filteredOperand(expr: Expr): Expr | null {
+  if (expr.kind === 'paren') return filteredOperand(expr.expr)
+  if (expr.kind !== 'binary' || !['==', '!=', '>', '<', '>=', '<=', 'and', 'or', 'unless'].includes(expr.op)) return null
+  return [expr.left, expr.right].find((side) => selectorsOf(side).length > 0) ?? null
+}
+
+/** The rewrites add up, because several changes may affect one expression. */
+async function knownCause(original: Expr, { startMs, endMs, stepMs }: QueryRange, engines: Engines): Promise<Outcome | null> {
+  let [expr, shiftMs] = [original, 0]
+  for (const change of knownChanges.filter(({ since }) => isBefore(engines.version, ...since))) {
+    const before = printExpr(expr)
+    expr = rewritten(expr, change.avoid)
+    if (printExpr(expr) === before && change.shiftMs === undefined) continue
+    shiftMs += change.shiftMs ?? 0
+    const range = { startMs: startMs + shiftMs, endMs: endMs + shiftMs, stepMs }
+    if (await agreeOnValues(expr, range, engines).catch(() => false)) return change
+  }
+  return null
+}
+
+async function agreeOnValues(expr: Expr, range: QueryRange, engines: Engines): Promise<boolean> {
+  const ours = pointsOf(await engines.ours(printExpr(expr), range))
+  if (firstDifference(ours, pointsOf(await engines.theirs(printExpr(expr), range))) !== null) return false
+  const operand = filteredOperand(expr)
+  return ours.size > 0 || (operand !== null && agreeOnValues(operand, range, engines))
+}
+
+/** Links to the API, because the query pages round the time, and that of the trial would read the trial's own samples. */
+function resultLinks(query: string, timeMs: number): NonNullable<Outcome['links']> {
+  const parameters = new URLSearchParams({ query, time: String(timeMs / 1000) }).toString()
+  return { ours: `${trialPath.slice(1)}/query?${parameters}`, theirs: `api/v1/query?${parameters}` }
+}
+
+/** Links to the same graph on both servers. */
+export function graphLinks(query: string): NonNullable<Outcome['links']> {
+  const parameters = new URLSearchParams({ 'g0.expr': query, 'g0.tab': '0' }).toString()
+  return { ours: `query?${parameters}`, theirs: `graph?${parameters}` }
+}

@@ -1,0 +1,66 @@
+// Reasons for which two correct engines may differ. That an expression could be affected proves nothing. So each reason has a rewrite
+// that avoids it, and counts only if both engines agree on the rewritten expression.
+import type { Outcome } from '../../../protocols/http/trial.ts'
+import type { Expr } from '../../promql/ast.ts'
+
+type KnownChange = Outcome &
+  Readonly<{
+    /** The first version of Prometheus that behaves like Promhive. */
+    since: readonly [major: number, minor: number]
+    avoid: (node: Expr) => Expr
+    /** Moves the steps of the query. */
+    shiftMs?: number
+  }>
+
+export const knownChanges: readonly KnownChange[] = [
+  {
+    since: [Infinity, 0],
+    verdict: 'unknown',
+    detail: 'Both rank the same values, but select other series. PromQL leaves the choice among equal values open.',
+    avoid: (node) =>
+      node.kind === 'aggregate' && ['topk', 'bottomk', 'limitk'].includes(node.op)
+        ? { kind: 'paren', span: node.span, expr: node.expr }
+        : node,
+  },
+  {
+    since: [3, 0],
+    verdict: 'version',
+    detail: 'Since Prometheus 3.0, a range and the lookback exclude a sample exactly at their start.',
+    // Odd numbers of milliseconds move the starts away from all samples and steps
+    shiftMs: -59,
+    avoid(node) {
+      if ((node.kind !== 'matrix' && node.kind !== 'subquery') || node.range.kind !== 'constant') return node
+      const ms = node.range.ms + 137
+      return { ...node, range: { ...node.range, ms, seconds: ms / 1000, isDuration: true } }
+    },
+  },
+  {
+    since: [3, 0],
+    verdict: 'version',
+    detail: 'Since Prometheus 3.0, a dot in a regular expression also matches a line break.',
+    avoid: (node) =>
+      node.kind === 'selector'
+        ? { ...node, matchers: node.matchers.map((one) => (one.kind.endsWith('~') ? { ...one, value: `(?s:${one.value})` } : one)) }
+        : node,
+  },
+  {
+    since: [2, 51],
+    verdict: 'version',
+    detail: 'Since Prometheus 2.51, rate and increase extrapolate less far before the first sample of a counter.',
+    // `delta` extrapolates in the same way, but does not look for the time at which the counter was 0. It also ignores resets
+    avoid(node) {
+      if (node.kind !== 'call' || !['rate', 'increase'].includes(node.func)) return node
+      const [left, right, { span }] = [{ ...node, func: 'delta' }, { ...node, func: 'resets' }, node]
+      return { kind: 'paren', span, expr: { kind: 'binary', span, op: '+', left, right, returnBool: false, matching: null } }
+    },
+  },
+]
+
+/** Applies a change to all nodes, from the leaves up. */
+export function rewritten(node: Expr, change: (node: Expr) => Expr): Expr {
+  const below = (child: Expr): Expr => rewritten(child, change)
+  if (node.kind === 'call') return change({ ...node, args: node.args.map(below) })
+  if (node.kind === 'binary') return change({ ...node, left: below(node.left), right: below(node.right) })
+  if (node.kind === 'matrix') return change({ ...node, selector: below(node.selector) as typeof node.selector })
+  return change('expr' in node ? { ...node, expr: below(node.expr) } : node)
+}

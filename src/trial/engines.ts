@@ -1,0 +1,32 @@
+// The two engines of a comparison, with the same interface.
+import { trialPath } from '../../protocols/http/trial.ts'
+import type { Cancellation } from '../base/cancel.ts'
+import { releasePages } from '../base/memory/shared-pages.ts'
+import type { QueryService } from '../query/query-service.ts'
+import type { Evaluator, QueryRange } from './comparing/expressions.ts'
+import type { Prometheus } from './source/prometheus.ts'
+
+/** @param isComparison whether it reads only the samples of Prometheus. */
+export function ourEngine(queries: QueryService, isComparison: boolean, signal: Cancellation): Evaluator {
+  const defaults = { timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
+  const origin = { clientIp: '', method: 'GET', path: trialPath }
+  return async (query, range) => {
+    const input = { ...defaults, query, origin, partialResponse: false, bucket: { isComparison } }
+    const { data } = await (range.stepMs === 0
+      ? queries.instant({ ...input, timeMs: range.endMs }, signal)
+      : queries.range({ ...input, ...range, asColumns: false }, signal))
+    const json = Buffer.concat(data).toString()
+    releasePages(data)
+    return JSON.parse(json) as unknown
+  }
+}
+
+export function theirEngine(prometheus: Prometheus, signal: Cancellation): Evaluator {
+  const seconds = (ms: number): string => String(ms / 1000)
+  return (query, { startMs, endMs, stepMs }) =>
+    stepMs === 0
+      ? prometheus.get('query', { query, time: seconds(endMs) }, signal)
+      : prometheus.get('query_range', { query, start: seconds(startMs), end: seconds(endMs), step: seconds(stepMs) }, signal)
+}
+
+export const atInstant = (timeMs: number): QueryRange => ({ startMs: timeMs, endMs: timeMs, stepMs: 0 })

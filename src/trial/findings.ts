@@ -1,0 +1,84 @@
+// What a trial finds out about the alerting of Prometheus.
+import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
+import type { Remark } from '../../protocols/http/trial.ts'
+import type { Receiver } from '../alerting/notification.ts'
+import type { IncidentsBackend } from '../api/prometheus/rules/incident-routes.ts'
+import { Cancel } from '../base/cancel.ts'
+import { PromhiveError } from '../base/errors.ts'
+import { utc } from '../base/time-zone.ts'
+import { printDuration } from '../model/duration.ts'
+import { labelValue } from '../model/labels.ts'
+import { matchersKey } from '../model/matcher.ts'
+import type { PromqlFeatures } from '../promql/ast.ts'
+import { parseExpr } from '../promql/parse/parse.ts'
+import { diagnose, type Diagnosis } from '../rules/selectors/diagnosis.ts'
+import { checkAnnotation, needOf, selectorNeeds, unmet } from '../rules/selectors/needs.ts'
+import type { StoredSeries } from '../rules/selectors/stored-series.ts'
+
+const weekMs = 7 * 86_400_000
+const noisiestMax = 10
+const alertNamesMax = 20
+
+export async function rulesThatCannotFire(
+  groups: readonly RuleGroupStatus[],
+  stored: StoredSeries,
+  features: PromqlFeatures,
+): Promise<Remark[]> {
+  const diagnoses = new Map<string, Diagnosis | null>()
+  const found: Remark[] = []
+  for (const group of groups)
+    for (const rule of group.rules) {
+      const { expr } = parseExpr(rule.query, features)
+      if (expr === null || rule.kind !== 'alerting' || rule.alerts.length > 0 || labelValue(rule.annotations, checkAnnotation) === 'false')
+        continue
+      const need = needOf(expr)
+      for (const { matchers } of selectorNeeds(need))
+        if (!diagnoses.has(matchersKey(matchers)))
+          diagnoses.set(matchersKey(matchers), (await stored.isCurrent(matchers)) ? null : await diagnose(stored, matchers))
+      const [message] = unmet(need, ({ matchers, reachMs }) => {
+        const diagnosis = diagnoses.get(matchersKey(matchers))
+        return diagnosis && (diagnosis.lastSampleMs ?? 0) < stored.nowMs - reachMs - stored.lookbackMs ? diagnosis.message : null
+      })
+      if (message !== undefined)
+        found.push({ name: `${group.name} › ${rule.name}`, detail: message.replace('the local storage', 'Prometheus') })
+    }
+  return found
+}
+
+export async function noisiestRules(incidents: IncidentsBackend, nowMs: number): Promise<Remark[]> {
+  const filter = { startMs: nowMs - weekMs, endMs: nowMs, selectors: [], receiver: '', states: ['firing', 'resolved'] as const }
+  const { data, warnings } = await incidents.summary({ scope: null, cancellation: new Cancel(), port: 'server' }, filter, utc)
+  if (warnings.length > 0) throw new PromhiveError('UNAVAILABLE', warnings.join('; '))
+  return data.rules
+    .filter((rule) => rule.incidents > 1)
+    .toSorted((a, b) => b.incidents - a.incidents)
+    .slice(0, noisiestMax)
+    .map(({ name, incidents: count, firingMs }) => ({
+      name,
+      detail: `Fired ${count} times, for ${printDuration(Math.round(firingMs / 1000) * 1000)} in all.`,
+    }))
+}
+
+/** Takes the place of all receivers. It reports success, so that grouping and repetition go on as they would in production. */
+export class UnsentNotifications {
+  readonly #byReceiver = new Map<string, { count: number; readonly alertNames: Set<string> }>()
+
+  readonly standIn = (receiver: Receiver): Receiver => ({
+    ...receiver,
+    send: async (notification) => {
+      const name = `${notification.receiver} › ${receiver.integration}`
+      const entry = this.#byReceiver.get(name) ?? { count: 0, alertNames: new Set() }
+      this.#byReceiver.set(name, entry)
+      entry.count++
+      for (const { labels } of notification.alerts) entry.alertNames.add(labelValue(labels, 'alertname'))
+      return { kind: 'sent' }
+    },
+  })
+
+  list(): Remark[] {
+    return Array.from(this.#byReceiver, ([name, { count, alertNames }]) => {
+      const names = [...alertNames].slice(0, alertNamesMax).join(', ') + (alertNames.size > alertNamesMax ? ' and others' : '')
+      return { name, detail: `${count === 1 ? 'Once' : `${count} times`}, of ${names}.` }
+    })
+  }
+}

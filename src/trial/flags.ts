@@ -1,0 +1,54 @@
+// Divides the command line of `promhive try` into its own flags, those of `serve` that a trial applies, and the rest.
+import type { FlagSpec } from '../config/flag-parser.ts'
+import { flagTable, int, text } from '../config/flag-table.ts'
+import { serveFlagTable, type ServeFlagName } from '../config/serve-flags.ts'
+
+export const trialFlagTable = flagTable({
+  'http.config.file': text('', 'File with HTTP client settings for Prometheus (basic_auth, authorization, tls_config, …).'),
+  grafana: text({ placeholder: '<URL>' }, 'Grafana whose dashboards are shown and compared.'),
+  'grafana.token-file': text('', 'File with the token of a service account of Grafana. Default: the variable GRAFANA_TOKEN.'),
+  'grafana.http.config.file': text('', 'File with HTTP client settings for Grafana.'),
+  'max-samples': int('500000000', 'Number of samples after which the trial reads no more from Prometheus.'),
+})
+
+/** Flags that neither write outside of the data directory nor send. A new flag is off in a trial until it is listed here. */
+const harmless: ReadonlySet<string> = new Set<ServeFlagName>([
+  'config.file', 'config.auto-reload', 'config.auto-reload-interval', 'enable-feature', 'log.level', 'log.format',
+  'auto-gomemlimit', 'auto-gomemlimit.ratio', 'storage.limits.file', 'storage.shards', 'storage.workers',
+  'web.listen-address', 'web.config.file', 'web.access.file', 'web.open-probes', 'web.cors.origin', 'web.page-title', 'web.dashboards',
+  'web.user-assets', 'web.console.templates', 'web.console.libraries', 'web.enable-lifecycle', 'web.enable-silences',
+  'query.lookback-delta', 'query.timeout', 'query.max-concurrency', 'query.max-samples', 'query.convert-classic-histograms-from',
+  'rules.alert.for-outage-tolerance', 'rules.alert.resend-delay', 'rules.max-concurrent-evals',
+  'scrape.adjust-timestamps', 'scrape.timestamp-tolerance', 'scrape.discovery-reload-interval',
+  'alertmanager.config.file', 'alertmanager.web.config.file', 'alertmanager.silences.send-resolved',
+  'kubernetes.dashboards', 'kubernetes.monitors', 'kubernetes.monitors.namespaces', 'kubernetes.monitors.namespace-selector',
+  'kubernetes.monitors.selector', 'kubernetes.monitors.prometheus', 'kubernetes.monitors.file-namespaces',
+  'kubernetes.monitors.unrestricted-rule-namespaces', 'kubernetes.monitors.kubeconfig-file',
+]) // prettier-ignore
+
+/** `word` has the flag together with its value. */
+export type GivenFlag = Readonly<{ name: string; word: string }>
+export type TrialArguments = Readonly<Record<'own' | 'applied' | 'switchedOff' | 'unknown', GivenFlag[]> & { urls: string[] }>
+
+export function divideArguments(argv: readonly string[]): TrialArguments {
+  const divided: TrialArguments = { own: [], applied: [], switchedOff: [], unknown: [], urls: [] }
+  for (let i = 0; i < argv.length; i++) {
+    let word = argv[i]!
+    const written = /^--?([^=]+)/.exec(word)?.[1]
+    if (written === undefined) {
+      divided.urls.push(word)
+      continue
+    }
+    const own = specOf(trialFlagTable, written)
+    const spec = own ?? specOf(serveFlagTable, written)
+    const takesValue = spec === undefined ? divided.urls.length > 0 : spec.kind !== 'bool'
+    if (takesValue && !word.includes('=') && argv[i + 1]?.startsWith('-') === false) word += `=${argv[++i]}`
+    const kind = own ? 'own' : spec === undefined ? 'unknown' : harmless.has(spec.name) ? 'applied' : 'switchedOff'
+    divided[kind].push({ name: spec?.name ?? written, word })
+  }
+  return divided
+}
+
+export function specOf(table: readonly FlagSpec[], written: string): FlagSpec | undefined {
+  return table.find(({ name, alias, kind }) => name === written || alias === written || (kind === 'bool' && `no-${name}` === written))
+}

@@ -1,0 +1,62 @@
+// What would not move from Prometheus to Promhive. Flags are named without their values, which may be secret.
+import type { DashboardData } from '../../protocols/http/dashboards.ts'
+import type { Remark } from '../../protocols/http/trial.ts'
+import { configFeatures, readFeatures } from '../config/features.ts'
+import { parseConfig } from '../config/prometheus-config.ts'
+import { serveFlagTable } from '../config/serve-flags.ts'
+import type { PromqlFeatures } from '../promql/ast.ts'
+import { parseExpr } from '../promql/parse/parse.ts'
+import { selectorsOf } from '../rules/expression.ts'
+import { printProblem } from '../schema/problem.ts'
+import type { NamedQuery } from './comparing/panels.ts'
+import { specOf } from './flags.ts'
+import { isBefore, type PrometheusFacts } from './source/prometheus.ts'
+
+/** The API shows all flags, set or not. These are the defaults of those that Promhive lacks, where they are not empty. */
+const formerDefaults: Readonly<Record<string, string>> = {
+  'storage.tsdb.allow-overlapping-blocks': 'true',
+  'web.local-assets': '/usr/share/prometheus/web/',
+}
+
+/** @param unknown names on the trial's command line that `serve` would refuse. */
+export function flagObstacles({ flags }: PrometheusFacts, unknown: readonly string[]): Remark[] {
+  const isSet = (name: string): boolean => !/^(|0|0s|0B|false)$/.test(flags[name]!) && flags[name] !== formerDefaults[name]
+  const lacking = Object.keys(flags).filter((name) => specOf(serveFlagTable, name) === undefined && isSet(name))
+  const features = featuresOf(flags).filter((name) => readFeatures([name]).features.size === 0)
+  return [
+    ...Array.from(new Set([...lacking, ...unknown]), (name) => ({ name: `--${name}`, detail: 'Promhive has no such flag.' })),
+    ...features.map((name) => ({ name: `--enable-feature=${name}`, detail: 'This switch has no effect in Promhive.' })),
+  ]
+}
+
+export const featuresOf = (flags: PrometheusFacts['flags']): string[] => flags['enable-feature']?.match(/[\w-]+/g) ?? []
+
+export function settingObstacles({ configYaml, flags }: PrometheusFacts): Remark[] {
+  const features = configFeatures(readFeatures(featuresOf(flags)).features)
+  const { problems } = parseConfig(configYaml, 'status/config', {
+    readFile: () => new Uint8Array(),
+    glob: () => [],
+    env: () => '',
+    features,
+  })
+  // The API replaces secrets by a placeholder, which is not valid everywhere
+  return problems
+    .map(printProblem)
+    .filter((text) => !text.includes('<secret>'))
+    .map((detail) => ({ name: 'Configuration of Prometheus', detail }))
+}
+
+export function dashboardObstacles({ title, missing, panels }: DashboardData): Remark[] {
+  const ofPanels = panels.map((panel) => ({ name: `${title} › ${panel.title || panel.path}`, detail: panel.missing }))
+  return [{ name: title, detail: missing }, ...ofPanels].filter(({ detail }) => detail !== '')
+}
+
+/** Such a query has equal results on the samples of Prometheus 2, but finds nothing in those that Promhive scrapes. */
+export function boundObstacles({ name, query }: NamedQuery, version: string, features: PromqlFeatures): Remark[] {
+  const { expr } = parseExpr(query, features)
+  if (expr === null || !isBefore(version, 3)) return []
+  const matchers = selectorsOf(expr).flatMap((selector) => selector.matchers)
+  const whole = matchers.find((one) => ['le', 'quantile'].includes(one.name) && /^\d+(\|\d+)*$/.test(one.value))
+  if (whole === undefined) return []
+  return [{ name, detail: `Since Prometheus 3.0, scrapes store a bound such as 1 as "1.0". Adapt the matcher for ${whole.name}.` }]
+}

@@ -1,0 +1,38 @@
+// All requests of a trial to Prometheus pass this client, which sends few at a time, and pauses when Prometheus is slow or overloaded.
+import { Cancel } from '../../base/cancel.ts'
+import { Semaphore } from '../../base/semaphore.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { HttpClient } from '../../ports/http.ts'
+import { pause } from '../../ports/pause.ts'
+
+const concurrencyMax = 2
+const slowMs = 2_000
+const pauseMsMax = 30_000
+
+export function gentleClient(client: HttpClient, clock: Clock, onPause: (pauseMs: number) => void): HttpClient {
+  const places = new Semaphore(concurrencyMax)
+  let resumeMs = 0
+  return {
+    async request(request) {
+      const { signal = new Cancel() } = request
+      const leave = await places.take(signal)
+      while (resumeMs > clock.monotonicMs() && !signal.aborted) await pause(clock, resumeMs - clock.monotonicMs(), signal)
+      const startMs = clock.monotonicMs()
+      let isOverloaded = false
+      try {
+        const response = await client.request(request)
+        isOverloaded = response.status === 429 || response.status === 503
+        return response
+      } finally {
+        const tookMs = Math.max(clock.monotonicMs() - startMs, isOverloaded ? slowMs : 0)
+        if (tookMs >= slowMs) {
+          const pauseMs = Math.min(2 * tookMs, pauseMsMax)
+          resumeMs = Math.max(resumeMs, clock.monotonicMs() + pauseMs)
+          onPause(pauseMs)
+        }
+        leave()
+      }
+    },
+    close: () => client.close(),
+  }
+}

@@ -1,0 +1,106 @@
+// The HTTP API of the Prometheus that a trial runs beside.
+import { parse } from 'yaml'
+import { utf8Bytes } from '../../base/bytes.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import { jsonOrNull, recordOf, textOf } from '../../dashboards/json.ts'
+import { parseDuration } from '../../model/duration.ts'
+import { labelPairs, labelsFromObject, type Labels } from '../../model/labels.ts'
+import { withoutCredentials } from '../../model/net/url.ts'
+import type { HttpClient } from '../../ports/http.ts'
+
+export type ApiParameters = Readonly<Record<string, string | readonly string[]>>
+
+export type PrometheusFacts = Readonly<{
+  version: string
+  flags: Readonly<Record<string, string>>
+  configYaml: string
+  scrapeIntervalMs: number
+  evaluationIntervalMs: number
+  lookbackMs: number
+  externalLabels: Labels
+  /** The external labels that some series also have as their own, with the same value. */
+  storedExternal: readonly string[]
+}>
+
+export const requestTimeoutMs = 30_000
+const bodyBytesMax = 64 << 20
+/** Proxies refuse longer URLs. Shorter requests use GET, because some proxies allow nothing else. */
+const formLengthMax = 4_000
+
+export class Prometheus {
+  /** May have credentials. */
+  readonly url: string
+  readonly client: HttpClient
+
+  constructor(url: string, client: HttpClient) {
+    this.url = url
+    this.client = client
+  }
+
+  /** Returns `data`. Throws PROMQL_EXECUTION if Prometheus rejects a query, and otherwise mostly UNAVAILABLE. @param path below /api/v1. */
+  async get<T>(path: string, parameters: ApiParameters = {}, signal?: Cancellation): Promise<T> {
+    const pairs = Object.entries(parameters).flatMap(([name, values]) => [values].flat().map((value): [string, string] => [name, value]))
+    const form = new URLSearchParams(pairs).toString()
+    const url = `${this.url}/api/v1/${path}`
+    const limits = { timeoutMs: requestTimeoutMs, bodyBytesMax, signal }
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' }
+    const { status, body } = await this.client.request(
+      form.length > formLengthMax && !path.startsWith('label/')
+        ? { ...limits, method: 'POST', url, headers, body: utf8Bytes(form) }
+        : { ...limits, method: 'GET', url: form === '' ? url : `${url}?${form}` },
+    )
+    const envelope = recordOf(jsonOrNull(body))
+    if (envelope['status'] === 'success') return envelope['data'] as T
+    const why = textOf(envelope['error'])
+    if (why !== '' && (status === 400 || status === 422)) throw new PromhiveError('PROMQL_EXECUTION', why)
+    throw new PromhiveError('UNAVAILABLE', `cannot read ${withoutCredentials(url)}: status ${status}. ${why || adviceFor(status)}`.trim())
+  }
+
+  /** The time on Prometheus' clock. */
+  async nowMs(): Promise<number> {
+    return Math.round(1000 * (await this.get<{ result: [number, string] }>('query', { query: 'time()' })).result[0])
+  }
+
+  async facts(): Promise<PrometheusFacts> {
+    const { version } = await this.get<{ version: string }>('status/buildinfo')
+    const flags = await this.get<PrometheusFacts['flags']>('status/flags')
+    const { yaml: configYaml } = await this.get<{ yaml: string }>('status/config')
+    const global = recordOf(recordOf(parse(configYaml, { schema: 'failsafe' }))['global'])
+    const externalLabels = labelsFromObject(recordOf(global['external_labels']) as Record<string, string>)
+    const storedExternal: string[] = []
+    for (const [name, value] of labelPairs(externalLabels)) if ((await this.labelValues(name)).includes(value)) storedExternal.push(name)
+    return {
+      version,
+      flags,
+      configYaml,
+      scrapeIntervalMs: parseDuration(textOf(global['scrape_interval'], '1m')).ms,
+      evaluationIntervalMs: parseDuration(textOf(global['evaluation_interval'], '1m')).ms,
+      lookbackMs: parseDuration(flags['query.lookback-delta'] ?? '5m').ms,
+      externalLabels,
+      storedExternal,
+    }
+  }
+
+  async labelValues(name: string, parameters?: ApiParameters, signal?: Cancellation): Promise<readonly string[]> {
+    return (await this.get<string[] | null>(`label/${encodeURIComponent(name)}/values`, parameters, signal)) ?? []
+  }
+
+  /** NaN for what its /metrics does not show. */
+  async usage(): Promise<Readonly<{ cpuSeconds: number; memoryBytes: number }>> {
+    const { body } = await this.client.request({ method: 'GET', url: `${this.url}/metrics`, timeoutMs: requestTimeoutMs, bodyBytesMax })
+    const page = new TextDecoder().decode(body)
+    const valueOf = (name: string): number => Number(new RegExp(`^${name} (\\S+)`, 'm').exec(page)?.[1])
+    return { cpuSeconds: valueOf('process_cpu_seconds_total'), memoryBytes: valueOf('process_resident_memory_bytes') }
+  }
+}
+
+export function isBefore(version: string, major: number, minor = 0): boolean {
+  const [ownMajor = NaN, ownMinor = NaN] = version.split('.').map(Number)
+  return ownMajor < major || (ownMajor === major && ownMinor < minor)
+}
+
+function adviceFor(status: number): string {
+  if (status === 401 || status === 403) return 'Give valid credentials in the URL, or with --http.config.file'
+  return status < 429 ? 'This is not the API of a Prometheus: check the scheme and the path prefix' : ''
+}

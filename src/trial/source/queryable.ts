@@ -1,0 +1,97 @@
+// Adds the series of Prometheus to all reads of a trial, up to the time at which the trial began to scrape.
+//
+//   Prometheus  ● ● ● ● ● ●│○ ○ ○ ○     ○ only comparisons read these, and none of the trial's
+//   trial                  │ ● ● ● ●
+//
+// Unlike `remote_read`, the two never overlap, which would double `count_over_time`, and a failed read fails the query.
+import type { ReadQuery } from '../../../protocols/remote/read.ts'
+import type { Cancellation } from '../../base/cancel.ts'
+import { labelsFromObject, labelsKey } from '../../model/labels.ts'
+import { isStaleAt } from '../../model/staleness.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { printMatcher } from '../../promql/print.ts'
+import type { Queryable } from '../../query/queryable.ts'
+import { withRemoteRead } from '../../query/remote-read/queryable.ts'
+import { exactName } from '../../rules/selectors/needs.ts'
+import type { LatestResponse, SelectRequest, SeriesColumns } from '../../storage/shared/operations.ts'
+import { PastCache } from './past-cache.ts'
+import type { ApiParameters, Prometheus } from './prometheus.ts'
+import type { PrometheusSamples } from './samples.ts'
+
+/** `untilMs` is Infinity if the trial does not scrape. */
+export type Past = Readonly<{ prometheus: Prometheus; samples: PrometheusSamples; untilMs: number; clock: Clock }>
+
+export function withPast(own: Queryable, { prometheus, samples, untilMs, clock }: Past): Queryable {
+  const cache = new PastCache(samples, untilMs, clock)
+  const readPast = async (query: ReadQuery, signal: Cancellation): Promise<readonly SeriesColumns[]> =>
+    query.startMs > untilMs ? [] : samples.read({ ...query, endMs: Math.min(query.endMs, untilMs) }, signal)
+  const adding = (inner: Queryable, read: typeof readPast): Queryable =>
+    withRemoteRead(inner, {
+      isOn: true,
+      read: async (wanted, signal) => ({ series: await Promise.all(wanted.map((query) => read(query, signal))), warnings: [] }),
+    })
+  const withoutOwn: Queryable = {
+    ...own,
+    leaves: (stage, query, read) => own.leaves({ ...stage, localFromMs: stage.leaves.map(({ endMs }) => endMs + 1) }, query, read),
+  }
+  const forClients = adding(own, readPast)
+  const forRules = adding(own, async (query) => (query.startMs > untilMs ? [] : cache.read(query)))
+  const forComparisons = adding(withoutOwn, (query, signal) => samples.read(query, signal))
+  const parametersOf = ({ matchers, startMs, endMs, limit }: SelectRequest): ApiParameters => ({
+    'match[]': matchers.map((selector) => `{${selector.map((matcher) => printMatcher(matcher)).join(',')}}`),
+    start: String(Math.max(startMs, 0) / 1000),
+    end: String(Math.min(endMs, untilMs, clock.nowMs() + 3_600_000) / 1000),
+    // One more shows that the list is truncated
+    ...(limit > 0 && { limit: String(limit + 1) }),
+  })
+  return {
+    ...forClients,
+    leaves(stage, query, read) {
+      if (query.bucket?.isComparison === true) return forComparisons.leaves(stage, query, read)
+      if (stage.leaves.every(({ startMs }) => startMs > untilMs)) return own.leaves(stage, query, read)
+      return (query.form === 'vector' && untilMs < Infinity ? forRules : forClients).leaves(stage, query, read)
+    },
+    pushdownFromMs: async (query) =>
+      query.bucket?.isComparison === true ? Infinity : Math.max(untilMs + 1, await own.pushdownFromMs(query)),
+    async series(selection, read) {
+      const found = await own.series(selection, read)
+      if (selection.startMs > untilMs) return found
+      return found.concat(
+        (await prometheus.get<Record<string, string>[]>('series', parametersOf(selection), read.signal)).map(labelsFromObject),
+      )
+    },
+    async labelTexts(name, selection, read) {
+      const found = await own.labelTexts(name, selection, read)
+      if (selection.startMs > untilMs) return found
+      const parameters = parametersOf(selection)
+      if (name !== null) return found.concat(await prometheus.labelValues(name, parameters, read.signal))
+      return found.concat((await prometheus.get<string[] | null>('labels', parameters, read.signal)) ?? [])
+    },
+    samples: async (request, read) => [await readPast(request, read.signal), ...(await own.samples(request, read))],
+    async latest(request, read) {
+      if (request.endMs > untilMs) return own.latest(request, read)
+      const found = await Promise.all(request.matchers.map((matchers) => readPast({ ...request, matchers }, read.signal)))
+      const distinct = new Map(found.flat().map((one) => [labelsKey(one.labels), one]))
+      return [lastOf([...distinct.values()].filter((one) => !hasEnded(one)))]
+    },
+    /** Lets alerts continue where those of Prometheus are, instead of waiting for their `for` again. */
+    async lastFloats(request, read) {
+      const found = await own.lastFloats(request, read)
+      if (!exactName(request.matchers).startsWith('ALERTS')) return found
+      const known = new Set(found.flatMap(({ labels }) => labels.map(labelsKey)))
+      const past = await readPast(request, read.signal)
+      return [...found, lastOf(past.filter((one) => !hasEnded(one) && !known.has(labelsKey(one.labels))))]
+    },
+  }
+}
+
+const hasEnded = ({ values }: SeriesColumns): boolean => isStaleAt(new Uint32Array(values.buffer, values.byteOffset), values.length - 1)
+
+function lastOf(all: readonly SeriesColumns[]): LatestResponse {
+  return {
+    labels: all.map(({ labels }) => labels),
+    times: Float64Array.from(all, ({ times }) => times.at(-1)!),
+    values: Float64Array.from(all, ({ values }) => values.at(-1)!),
+    histograms: all.map(({ histograms }) => histograms?.at(-1) ?? null),
+  }
+}

@@ -1,0 +1,139 @@
+// The targets and rules of Prometheus, in the form in which Promhive has its own.
+import { channels, type Channel } from '../../../protocols/bus/control.ts'
+import type {
+  ActiveTarget,
+  AlertingRuleStatus,
+  AlertStatus,
+  RuleGroupStatus,
+  RuleHealth,
+  RuleStatus,
+  TargetMetadata,
+} from '../../../protocols/bus/status.ts'
+import type { AlertData, RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
+import { countTargets, selectTargets } from '../../api/prometheus/target-selection.ts'
+import { labelsFromObject, labelValue, printLabels } from '../../model/labels.ts'
+import { parseGoFloat } from '../../model/number-text.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Prometheus } from './prometheus.ts'
+
+/** Go writes the year 1 for "never". */
+const timeOf = (text: string | undefined): number => Math.max(0, Date.parse(text ?? '') || 0)
+
+export async function readTargets(prometheus: Prometheus): Promise<ActiveTarget[]> {
+  const { activeTargets } = await prometheus.get<TargetsData>('targets', { state: 'active' })
+  return activeTargets.map((target) => ({
+    ...target,
+    discoveredLabels: labelsFromObject(target.discoveredLabels),
+    labels: labelsFromObject(target.labels),
+    lastScrapeMs: timeOf(target.lastScrape),
+    lastScrapeDurationMs: target.lastScrapeDuration * 1000,
+  }))
+}
+
+export async function readGroups(prometheus: Prometheus): Promise<RuleGroupStatus[]> {
+  return (await prometheus.get<RulesData>('rules')).groups.map((group) => ({
+    name: group.name,
+    file: group.file,
+    intervalMs: Math.round(group.interval * 1000),
+    limit: group.limit ?? 0,
+    evaluationMs: group.evaluationTime * 1000,
+    lastEvaluationMs: timeOf(group.lastEvaluation),
+    rules: group.rules.map(ruleOf),
+  }))
+}
+
+export async function readAlerts(prometheus: Prometheus): Promise<AlertStatus[]> {
+  return (await prometheus.get<{ alerts: AlertData[] }>('alerts')).alerts.map(alertOf)
+}
+
+function ruleOf(rule: RulesData['groups'][number]['rules'][number]): RuleStatus {
+  const common = {
+    name: rule.name,
+    query: rule.query,
+    labels: labelsFromObject(rule.labels ?? {}),
+    health: rule.health as RuleHealth,
+    lastError: rule.lastError ?? '',
+    evaluationMs: rule.evaluationTime * 1000,
+    lastEvaluationMs: timeOf(rule.lastEvaluation),
+  }
+  if (rule.type === 'recording') return { ...common, kind: 'recording' }
+  return {
+    ...common,
+    kind: 'alerting',
+    state: rule.state as AlertingRuleStatus['state'],
+    holdMs: Math.round(rule.duration * 1000),
+    keepFiringMs: Math.round((rule.keepFiringFor ?? 0) * 1000),
+    annotations: labelsFromObject(rule.annotations),
+    alerts: (rule.alerts ?? []).map(alertOf),
+  }
+}
+
+function alertOf(alert: AlertData): AlertStatus {
+  return {
+    labels: labelsFromObject(alert.labels),
+    annotations: labelsFromObject(alert.annotations),
+    state: alert.state as AlertStatus['state'],
+    activeAtMs: timeOf(alert.activeAt),
+    keepFiringSinceMs: timeOf(alert.keepFiringSince),
+    value: parseGoFloat(alert.value) ?? NaN,
+  }
+}
+
+type Request = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
+
+/** Answers requests for targets and rules with those of Prometheus, for a trial that has none of its own. */
+export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Clock): Request {
+  const targets = cached(clock, 10_000, () => readTargets(prometheus))
+  const dropped = cached(clock, 300_000, async () =>
+    (await prometheus.get<TargetsData>('targets', { state: 'dropped' })).droppedTargets.map(({ scrapePool, discoveredLabels }) => ({
+      // Prometheus 2 does not name the pool
+      scrapePool: scrapePool ?? discoveredLabels['job'],
+      discoveredLabels: labelsFromObject(discoveredLabels),
+    })),
+  )
+  // The metadata of all targets would be as large as a scrape of them all, so one target stands for each job
+  const metadata = cached(clock, 300_000, async () => {
+    const byJob = new Map(
+      (await targets()).filter(({ health }) => health === 'up').map(({ labels }) => [labelValue(labels, 'job'), labels]),
+    )
+    const found: TargetMetadata[] = []
+    for (const target of byJob.values())
+      found.push({ target, entries: await prometheus.get('targets/metadata', { match_target: printLabels(target) }) })
+    return found
+  })
+  const metadataOf = async (wanted: string): Promise<TargetMetadata[]> =>
+    (await metadata()).map(({ target, entries }) => ({
+      target,
+      entries: entries.filter(({ metric }) => wanted === '' || metric === wanted),
+    }))
+  const handlers = new Map<unknown, unknown>()
+  const handle = <Q, A>(channel: Channel<Q, A>, handler: (request: Q) => Promise<NoInfer<A>>): void => void handlers.set(channel, handler)
+  handle(channels.activeTargets, async (wanted) => selectTargets(await targets(), wanted ?? {}))
+  handle(channels.targetCounts, async (filter) => countTargets(await targets(), filter))
+  handle(channels.scrapePools, async () => [...new Set((await targets()).map(({ scrapePool }) => scrapePool))])
+  handle(channels.droppedTargets, async (pool) => (await dropped()).filter(({ scrapePool }) => !pool || scrapePool === pool))
+  handle(channels.droppedCounts, async () => {
+    const byPool = Map.groupBy(await dropped(), ({ scrapePool }) => scrapePool)
+    return Object.fromEntries(byPool.entries().map(([pool, { length }]) => [pool, length]))
+  })
+  handle(channels.metadata, metadataOf)
+  handle(channels.jobMetadata, metadataOf)
+  handle(
+    channels.ruleGroups,
+    cached(clock, 5_000, () => readGroups(prometheus)),
+  )
+  return <Q, A>(channel: Channel<Q, A>, request: Q) =>
+    (handlers.get(channel) as ((request: Q) => Promise<A>) | undefined)?.(request) ?? own(channel, request)
+}
+
+/** Lets all open pages share one response for a while. A failure is not kept. */
+function cached<T>(clock: Clock, keptMs: number, load: () => Promise<T>): () => Promise<T> {
+  let kept: Promise<T> | null = null
+  const forget = (): void => void (kept = null)
+  return () => {
+    if (kept !== null) return kept
+    kept = load()
+    kept.then(() => clock.after(keptMs, forget), forget)
+    return kept
+  }
+}

@@ -1,0 +1,135 @@
+// /trial: the report of `promhive try`.
+import {
+  costRows,
+  listsOf,
+  migrationGuidePath,
+  nextStepOf,
+  readingText,
+  tallyOf,
+  trialPath,
+  verdicts,
+  withVerdict,
+  type TrialReport,
+  type Verdict,
+} from '../../../protocols/http/trial.ts'
+import { Notice } from '../design/notice.tsx'
+import { PageHeader } from '../design/page-header.tsx'
+import { State } from '../design/state.tsx'
+import { Table } from '../design/table.tsx'
+import { WebLink } from '../design/web-link.tsx'
+import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
+import { useApi } from '../server/load.ts'
+import { countText } from '../text.ts'
+import { RemarkCard } from './trial/remark-card.tsx'
+import styles from './trial/trial.module.css'
+
+const addressOf = (path: string): string => new URL(path.slice(1), location.href).href
+
+export default function TrialPage() {
+  const report = useApi<TrialReport>(trialPath.slice(1), {}, 5_000).answer?.data
+  if (report === undefined) return <PageHeader title="Trial report" />
+  const { prometheus, problems, obstacles, cost, progress } = report
+  const nothing = <p class="quiet">{progress === '' ? 'Nothing was found.' : 'Nothing was found yet.'}</p>
+  return (
+    <div class={styles.report}>
+      <PageHeader
+        title="Trial report"
+        aside={<Headline {...report} />}
+        about={`Beside Prometheus ${prometheus.version} at ${prometheus.url}. ${readingText(report)}`}
+      >
+        <WebLink to={addressOf(trialPath)} button={{}}>
+          JSON
+        </WebLink>
+      </PageHeader>
+      {problems.map((text) => (
+        <Notice key={text} kind="bad">
+          {text}
+        </Notice>
+      ))}
+      <h2>Is it the same?</h2>
+      <Comparisons {...report} />
+      <h2>What would not move?</h2>
+      {obstacles.length === 0 && nothing}
+      <RemarkCard title="Needs attention" all={obstacles} opens />
+      <RemarkCard title="Switched off in the trial" all={report.switchedOff} />
+      <h2>What does it cost?</h2>
+      <Numbers columns={['Resource', '#Promhive', '#Prometheus', '#Ratio']} rows={costRows(report)} />
+      <p class="quiet">{cost.note}</p>
+      <h2>What did it find?</h2>
+      {listsOf(report).length === 0 && nothing}
+      {listsOf(report).map(([title, all]) => (
+        <RemarkCard key={title} title={title} all={all} opens />
+      ))}
+      <h2>Next step</h2>
+      <p>
+        {nextStepOf(report)} See <WebLink to={addressOf(migrationGuidePath)}>docs/migration.md</WebLink>.
+      </p>
+    </div>
+  )
+}
+
+function Headline({ comparisons, progress, problems }: TrialReport) {
+  const has = (verdict: Verdict): boolean => withVerdict(comparisons, verdict).length > 0
+  const [kind, text] =
+    progress !== '' ? (['waiting', progress] as const)
+    : has('different') ? (['bad', 'differences found'] as const)
+    : problems.length > 0 || !has('equal') ? (['warning', 'incomplete'] as const)
+    : has('version') ? (['warning', 'only known changes found'] as const)
+    : (['good', 'no difference found'] as const) // prettier-ignore
+  return (
+    <State of={kind} isBadge>
+      {text}
+    </State>
+  )
+}
+
+const meanings: Readonly<Record<Verdict, string>> = {
+  equal: 'apart from rounding',
+  different: 'without a known cause',
+  version: 'as after an upgrade',
+  unknown: 'never counted as equal',
+}
+
+function Comparisons(report: TrialReport) {
+  const { comparisons, prometheus } = report
+  return (
+    <>
+      <KeyFigures>
+        {(Object.keys(verdicts) as Verdict[]).map((one) => (
+          <KeyFigure key={one} name={verdicts[one]} value={countText(withVerdict(comparisons, one).length)}>
+            {meanings[one]}
+          </KeyFigure>
+        ))}
+      </KeyFigures>
+      <Numbers
+        columns={['Subject', ...Object.values(verdicts).map((title) => `#${title}`)]}
+        rows={tallyOf(report).map(({ title, counts }) => [title, ...counts.map(countText)])}
+      />
+      {(['different', 'version', 'unknown', 'equal'] as const).map((one) => (
+        <RemarkCard
+          key={one}
+          title={verdicts[one]}
+          all={withVerdict(comparisons, one)}
+          theirUrl={prometheus.url}
+          opens={one === 'different' || one === 'version'}
+        />
+      ))}
+    </>
+  )
+}
+
+const Numbers = ({ columns, rows }: Readonly<{ columns: readonly string[]; rows: readonly (readonly string[])[] }>) =>
+  rows.length === 0 ? null : (
+    <Table columns={columns}>
+      {rows.map(([name, ...cells]) => (
+        <tr key={name}>
+          <td>{name}</td>
+          {cells.map((cell, i) => (
+            <td key={i} class={cell === '0' ? 'number quiet' : 'number'}>
+              {cell}
+            </td>
+          ))}
+        </tr>
+      ))}
+    </Table>
+  )

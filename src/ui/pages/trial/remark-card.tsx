@@ -1,0 +1,49 @@
+// One list of the trial's report.
+import { useState } from 'preact/hooks'
+import { subjects, type Comparison, type Remark } from '../../../../protocols/http/trial.ts'
+import { Button } from '../../design/button.tsx'
+import { WebLink } from '../../design/web-link.tsx'
+import { FoldCard } from '../../parts/fold-card.tsx'
+import { countText } from '../../text.ts'
+import styles from './trial.module.css'
+
+type Props = Readonly<{ title: string; all: readonly (Remark & Partial<Comparison>)[]; theirUrl?: string; opens?: boolean }>
+
+export function RemarkCard({ title, all, theirUrl = '', opens = false }: Props) {
+  const [shownMax, showAtMost] = useState(6)
+  if (all.length === 0) return null
+  return (
+    <FoldCard title={title} figures={countText(all.length)} opens={opens}>
+      {() => (
+        <ul class={styles.remarks}>
+          {all.slice(0, shownMax).map(({ subject, name, detail, links }, i) => (
+            <li key={i}>
+              <div>
+                {name}
+                {subject && <div class="quiet small">{subjects[subject]}</div>}
+              </div>
+              <div>
+                <span class="quiet">{detail}</span>
+                {links && (
+                  <div class={styles.links}>
+                    <WebLink to={new URL(links.ours, location.href).href}>In Promhive</WebLink>
+                    <WebLink to={`${theirUrl}/${links.theirs}`}>In Prometheus</WebLink>
+                  </div>
+                )}
+              </div>
+            </li>
+          ))}
+          {all.length > shownMax && (
+            <li>
+              <div>
+                <Button kind="link" onClick={() => showAtMost(shownMax + 500)}>
+                  Show {Math.min(500, all.length - shownMax)} more
+                </Button>
+              </div>
+            </li>
+          )}
+        </ul>
+      )}
+    </FoldCard>
+  )
+}

@@ -1,0 +1,112 @@
+import { describe, expect, it } from 'vitest'
+import { PromhiveError } from '../../../src/base/errors.ts'
+import { promqlFeatures } from '../../../src/promql/features.ts'
+import { AlertComparison } from '../../../src/trial/comparing/alerts.ts'
+import { CostComparison } from '../../../src/trial/comparing/cost.ts'
+import { compareExpression } from '../../../src/trial/comparing/expressions.ts'
+import { firstDifference, pointsOf } from '../../../src/trial/comparing/results.ts'
+import { seriesCountMetric, TargetComparison } from '../../../src/trial/comparing/targets.ts'
+
+const vector = (value, metric = {}) => ({ resultType: 'vector', result: value === null ? [] : [{ metric, value: [1, value] }] })
+
+it.each([
+  ['0.30000000000000004', '0.3', true],
+  ['1.1e-16', '0', true],
+  ['NaN', 'NaN', true],
+  ['NaN', '0', false],
+  ['+Inf', '-Inf', false],
+  ['+Inf', '1e308', false],
+  ['100000000001', '100000000000', false],
+  ['0.000001', '0.00000100001', false],
+  ['0', null, false],
+  [null, '0', false],
+  [{ sum: '1', buckets: [[0, '1', '2', '3']] }, { sum: '1.0000000000000002', buckets: [[0, '1', '2', '3']] }, true],
+  [{ sum: '1' }, { sum: '1', buckets: [[0, '1', '2', '3']] }, false],
+])('%j and %j are equal: %s', (ours, theirs, isEqual) => {
+  expect(firstDifference(pointsOf(vector(ours)), pointsOf(vector(theirs))) === null).toBe(isEqual)
+})
+
+const failing = (code) => () => {
+  throw new PromhiveError(code, 'no')
+}
+const unfiltered = (value) => (query) => (query === 'a' ? value : null)
+it.each([
+  ['no data', 'a > 5', '3.1.0', () => null, () => null, 'unknown'],
+  ['a quiet alert', 'a > 5', '3.1.0', unfiltered('1'), unfiltered('1'), 'equal'],
+  ['a quiet alert with other values', 'a > 5', '3.1.0', unfiltered('1'), unfiltered('2'), 'different'],
+  ['a failed read', 'a', '3.1.0', failing('UNAVAILABLE'), () => '1', 'unknown'],
+  ['a failure of our engine', 'a', '3.1.0', failing('PROMQL_EXECUTION'), () => '1', 'different'],
+  ['a failure of both', 'a', '3.1.0', failing('PROMQL_EXECUTION'), failing('PROMQL_EXECUTION'), 'unknown'],
+  ['the start of a range', 'count_over_time(a[5m])', '2.42.0', () => '5', (query) => (query.includes('[5m]') ? '6' : '5'), 'version'],
+  ['the same in version 3', 'count_over_time(a[5m])', '3.1.0', () => '5', (query) => (query.includes('[5m]') ? '6' : '5'), 'different'],
+  ['what no known change explains', 'topk(1, rate(a{b=~"."}[5m]))', '2.42.0', () => '5', () => '6', 'different'],
+])('expressions: %s', async (_, query, version, ours, theirs, verdict) => {
+  const engines = {
+    ours: async (text) => vector(ours(text)),
+    theirs: async (text) => vector(theirs(text)),
+    version,
+    features: promqlFeatures([]),
+  }
+  expect((await compareExpression(query, { startMs: 1000, endMs: 1000, stepMs: 0 }, engines)).verdict).toBe(verdict)
+})
+
+describe('with a check every 10 s', () => {
+  // F: firing, p: pending, l: pending since later, ?: no response
+  it.each([
+    ['.FFFF..', '..FFFF.', 'equal'],
+    ['.F.....', '.......', 'unknown'],
+    ['.......', '.FFFFF.', 'different'],
+    ['pppppFF', 'FFFFFFF', 'different'],
+    ['lllllFF', 'FFFFFFF', 'unknown'],
+    ['FFFFFF.', 'F......', 'different'],
+    ['FFFFFFF', '.????.F', 'equal'],
+  ])('the alerts %s and %s are %s', (ours, theirs, verdict) => {
+    const comparison = new AlertComparison()
+    const alerts = (mark) =>
+      mark === '.' ? [] : [{ labels: ['alertname', 'A'], state: mark === 'F' ? 'firing' : 'pending', activeAtMs: mark === 'l' ? 1e6 : 0 }]
+    for (let i = 0; i < ours.length; i++)
+      if (theirs[i] === '?') comparison.interrupt()
+      else comparison.check(alerts(ours[i]), alerts(theirs[i]), { toleranceMs: () => 25_000, handicap: () => '' }, (i + 1) * 10_000)
+    expect(comparison.list().map((one) => one.verdict)).toEqual([verdict])
+  })
+
+  // A digit: up with this many series, d: down, .: no such target
+  it.each([
+    ['5555', '5555', ['equal', 'equal']],
+    ['5555', '6666', ['equal', 'different']],
+    ['1357', '2468', ['equal', 'unknown']],
+    ['555d', '5555', ['unknown']],
+    ['dddd', '5555', ['different']],
+    ['dddd', 'dddd', ['equal', 'unknown']],
+    ['....', '5555', ['different']],
+    ['.....', '.5555', ['unknown']],
+  ])('the targets %s and %s are %j', (ours, theirs, verdicts) => {
+    const comparison = new TargetComparison()
+    const target = { scrapePool: 'a', scrapeUrl: '', labels: ['instance', 'x'], scrapeInterval: '5s', lastError: '' }
+    const side = (mark) => ({
+      targets: mark === '.' ? [] : [{ ...target, health: mark === 'd' ? 'down' : 'up' }],
+      counts: pointsOf(vector(mark, { __name__: seriesCountMetric, instance: 'x' })),
+    })
+    const results = Array.from(ours, (mark, i) => comparison.check(side(mark), side(theirs[i]), '3.1.0', i * 10_000))
+    expect(results.at(-1).map(({ verdict }) => verdict)).toEqual(verdicts)
+  })
+})
+
+it('leaves reads and restarts out of the cost, and shows none for different work', () => {
+  const cost = new CostComparison()
+  for (const [minute, ours, theirs, samplesRead] of [
+    [0, 0, 0, 0],
+    [1, 30, 30, 9],
+    [2, 42, 36, 9],
+    [3, 50, 1, 9],
+  ])
+    cost.note({
+      atMs: minute * 60_000,
+      ours: { cpuSeconds: ours, memoryBytes: 2 },
+      theirs: { cpuSeconds: theirs, memoryBytes: 1 },
+      samplesRead,
+    })
+  expect(cost.result().figures).toEqual({ ours: { cores: 0.2, memoryBytes: 2 }, theirs: { cores: 0.1, memoryBytes: 1 } })
+  cost.note(null)
+  expect(cost.result().figures).toBeNull()
+})
