@@ -19,6 +19,8 @@ export type SampleSource = Readonly<{
   /** No samples outside of this range are read. */
   oldestMs: number
   newestMs: number
+  /** `newestMs` is the present, so a run that reaches it is still active. */
+  isLive?: boolean
 }>
 
 /** `endMs` is the time of the staleness marker, if there is one. */
@@ -57,8 +59,9 @@ export async function incidentsFromSamples(
     }
     return found.length
   }
+  const isActive = (run: Run): boolean => source.isLive === true && run.endMs === null && run.lastMs + gapMs > newestMs
   const inRange = ({ runs }: AlertRuns): Run[] =>
-    joined(runs, gapMs).filter((run) => run.startMs <= range.endMs && (run.endMs ?? run.lastMs) >= range.startMs)
+    joined(runs, gapMs).filter((run) => run.startMs <= range.endMs && (isActive(run) || (run.endMs ?? run.lastMs) >= range.startMs))
   const namesWith = (isCut: (run: Run) => boolean): string[] => [
     ...new Set([...alerts.values()].filter((alert) => inRange(alert).some(isCut)).map(({ labels }) => labelValue(labels, 'alertname'))),
   ]
@@ -75,7 +78,7 @@ export async function incidentsFromSamples(
   const isOpen = (run: Run): boolean => run.endMs === null && run.lastMs + gapMs > toMs
   for (let names; toMs < newestMs && (names = namesWith(isOpen)).length > 0; toMs += pieceMs)
     await read(toMs + 1, Math.min(newestMs, toMs + pieceMs), names)
-  return [...alerts.values()].flatMap((alert) => inRange(alert).map((run) => recordOf(alert.labels, run)))
+  return [...alerts.values()].flatMap((alert) => inRange(alert).map((run) => recordOf(alert.labels, run, isActive(run))))
 }
 
 /** A marker whose samples are in the previous piece becomes a run without samples. */
@@ -109,8 +112,17 @@ function joined(runs: readonly Run[], gapMs: number): Run[] {
   return all
 }
 
-function recordOf(labels: Labels, { startMs, firedMs, lastMs, endMs }: Run): IncidentRecord {
+function recordOf(labels: Labels, { startMs, firedMs, lastMs, endMs }: Run, isActive: boolean): IncidentRecord {
   const end = endMs === null ? ({ reason: 'unknown', atMs: lastMs } as const) : ({ reason: 'resolved', atMs: endMs } as const)
   const details = { rank: detailRanks.ofAlertmanager, annotations: [], generatorUrl: '', rule: null }
-  return { labels, startMs, source: 'rule', tenant: '', firedMs, status: { version: 0, ruleKey: '', end }, details, ...withoutEvents }
+  return {
+    labels,
+    startMs,
+    source: 'rule',
+    tenant: '',
+    firedMs,
+    status: { version: 0, ruleKey: '', end: isActive ? null : end },
+    details,
+    ...withoutEvents,
+  }
 }

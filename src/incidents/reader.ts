@@ -32,7 +32,7 @@ export type ReaderDependencies = Readonly<{
   store: IncidentStore
   scope: Scope | null
   /** Already restricted to the scope. */
-  samples: Pick<SampleSource, 'select' | 'gapMs'>
+  samples: Pick<SampleSource, 'select' | 'gapMs' | 'isLive'>
   /** Leaves out what only the embedded Alertmanager knows: posted alerts, notifications and silences. */
   hidesAlertmanager?: boolean
   tenantLabel: string
@@ -175,7 +175,7 @@ export class IncidentReader {
   /** An alert that was active when the record began is in both. */
   #recordedInsteadOf(hash: string, { startMs, status }: IncidentRecord): IndexEntry | undefined {
     for (const entry of this.#deps.store.index.withLabels(hash)) {
-      if (entry.startMs > status.end!.atMs) break
+      if (entry.startMs > (status.end?.atMs ?? Infinity)) break
       if ((entry.endMs ?? Infinity) > startMs) return entry
     }
     return undefined
@@ -187,7 +187,11 @@ export class IncidentReader {
 
   #source(): SampleSource {
     const { store, samples } = this.#deps
-    return { ...samples, oldestMs: this.#nowMs - store.options.retentionMs, newestMs: store.beganMs }
+    return {
+      ...samples,
+      oldestMs: this.#nowMs - store.options.retentionMs,
+      newestMs: samples.isLive === true ? this.#nowMs : store.beganMs,
+    }
   }
 
   async #find(filter: IncidentFilter): Promise<(IndexEntry | Sampled)[]> {
@@ -238,7 +242,7 @@ export class IncidentReader {
     return records.flatMap((record) => {
       const { labels, startMs, firedMs, status } = record
       const series = { hash: hashOfTexts(labels), labelsJson: '', entries: [] }
-      const incident = { series, startMs, firedMs, endMs: status.end!.atMs, traits: traitsOf(record), record }
+      const incident = { series, startMs, firedMs, endMs: status.end?.atMs ?? null, traits: traitsOf(record), record }
       return filter.states.includes(stateOf(incident)) && this.#recordedInsteadOf(series.hash, record) === undefined ? [incident] : []
     })
   }

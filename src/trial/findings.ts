@@ -1,5 +1,5 @@
 // What a trial finds out about the alerting of Prometheus.
-import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
+import type { EmptySelector, RuleGroupStatus } from '../../protocols/bus/status.ts'
 import type { Remark } from '../../protocols/http/trial.ts'
 import type { Receiver } from '../alerting/notification.ts'
 import type { IncidentsBackend } from '../api/prometheus/rules/incident-routes.ts'
@@ -11,7 +11,7 @@ import { labelValue } from '../model/labels.ts'
 import { matchersKey } from '../model/matcher.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
 import { parseExpr } from '../promql/parse/parse.ts'
-import { diagnose, type Diagnosis } from '../rules/selectors/diagnosis.ts'
+import { diagnose, selectorText, type Diagnosis } from '../rules/selectors/diagnosis.ts'
 import { checkAnnotation, needOf, selectorNeeds, unmet } from '../rules/selectors/needs.ts'
 import type { StoredSeries } from '../rules/selectors/stored-series.ts'
 
@@ -19,13 +19,15 @@ const weekMs = 7 * 86_400_000
 const noisiestMax = 10
 const alertNamesMax = 20
 
+export type SilentRule = Readonly<{ name: string; query: string; emptySelectors: readonly EmptySelector[] }>
+
 export async function rulesThatCannotFire(
   groups: readonly RuleGroupStatus[],
   stored: StoredSeries,
   features: PromqlFeatures,
-): Promise<Remark[]> {
+): Promise<SilentRule[]> {
   const diagnoses = new Map<string, Diagnosis | null>()
-  const found: Remark[] = []
+  const found: SilentRule[] = []
   for (const group of groups)
     for (const rule of group.rules) {
       const { expr } = parseExpr(rule.query, features)
@@ -35,12 +37,13 @@ export async function rulesThatCannotFire(
       for (const { matchers } of selectorNeeds(need))
         if (!diagnoses.has(matchersKey(matchers)))
           diagnoses.set(matchersKey(matchers), (await stored.isCurrent(matchers)) ? null : await diagnose(stored, matchers))
-      const [message] = unmet(need, ({ matchers, reachMs }) => {
+      const emptySelectors = unmet(need, ({ matchers, reachMs }) => {
         const diagnosis = diagnoses.get(matchersKey(matchers))
-        return diagnosis && (diagnosis.lastSampleMs ?? 0) < stored.nowMs - reachMs - stored.lookbackMs ? diagnosis.message : null
+        if (!diagnosis || (diagnosis.lastSampleMs ?? 0) >= stored.nowMs - reachMs - stored.lookbackMs) return null
+        const message = diagnosis.message.replace('the local storage', 'Prometheus')
+        return { selector: selectorText(matchers), reason: diagnosis.reason, message }
       })
-      if (message !== undefined)
-        found.push({ name: `${group.name} › ${rule.name}`, detail: message.replace('the local storage', 'Prometheus') })
+      if (emptySelectors.length > 0) found.push({ name: `${group.name} › ${rule.name}`, query: rule.query, emptySelectors })
     }
   return found
 }

@@ -4,10 +4,8 @@ import { withVerdict, type Comparison, type Remark, type TrialReport } from '../
 import type { ApiBackend } from '../api/prometheus/backend.ts'
 import { Cancel } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
-import { largest } from '../base/extremes.ts'
-import { parseDuration } from '../model/duration.ts'
+import { metricNameLabel, printSeries } from '../model/labels.ts'
 import { equals } from '../model/matcher.ts'
-import { labelValue, metricNameLabel, printSeries, type Labels } from '../model/labels.ts'
 import { withoutCredentials } from '../model/net/url.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
@@ -15,14 +13,15 @@ import type { QueryService } from '../query/query-service.ts'
 import type { Queryable } from '../query/queryable.ts'
 import { selectorReads } from '../query/selector-reads.ts'
 import { StoredSeries } from '../rules/selectors/stored-series.ts'
-import { AlertComparison, type AlertContext } from './comparing/alerts.ts'
+import { alertContext, rulesWithoutPast } from './comparing/alert-context.ts'
+import { AlertComparison } from './comparing/alerts.ts'
 import { CostComparison, type ProcessUsage } from './comparing/cost.ts'
 import { compareDefinitions } from './comparing/definitions.ts'
 import { pointsOf, type Points } from './comparing/results.ts'
 import { seriesCountMetric, TargetComparison } from './comparing/targets.ts'
 import { ourEngine, theirEngine } from './engines.ts'
-import { noisiestRules, rulesThatCannotFire, type UnsentNotifications } from './findings.ts'
-import { featuresOf, flagObstacles, settingObstacles } from './obstacles.ts'
+import { noisiestRules, rulesThatCannotFire, type SilentRule, type UnsentNotifications } from './findings.ts'
+import { flagObstacles, settingObstacles } from './obstacles.ts'
 import { QueryRounds } from './query-rounds.ts'
 import { withoutSecretLinks, withoutSecrets } from './secrets.ts'
 import type { Prometheus, PrometheusFacts } from './source/prometheus.ts'
@@ -51,7 +50,7 @@ export type TrialDependencies = Readonly<{
 const findingsEveryMs = 3_600_000
 const retryMs = 30_000
 /** A task that takes long waits this many times as long before it runs again. */
-const restFactor = 10
+const restFactor = 4
 
 export class Trial {
   readonly #deps: TrialDependencies
@@ -62,13 +61,14 @@ export class Trial {
   readonly #cost = new CostComparison()
   /** By the task that has failed. */
   readonly #problems = new Map<string, string>()
+  #theirSeries: Queryable | null = null
   #facts: PrometheusFacts
   #progress = 'Starting'
   #ownTargets: readonly ActiveTarget[] = []
   #ofScraping: readonly Comparison[] = []
   #ofGrafana: readonly Remark[] = []
   #ofSettings: readonly Remark[] = []
-  #cannotFire: readonly Remark[] = []
+  #cannotFire: readonly SilentRule[] = []
   #noisiest: readonly Remark[] = []
 
   constructor(deps: TrialDependencies) {
@@ -111,11 +111,17 @@ export class Trial {
       comparisons: cleaned([...this.#rounds.list(), ...this.#ofScraping, ...this.#alerts.list()].map(withoutSecretLinks)),
       obstacles: cleaned([...this.#ofSettings, ...this.#ofGrafana, ...this.#rounds.obstacles]),
       cost: this.#cost.result(),
-      cannotFire: cleaned(this.#cannotFire),
+      cannotFire: cleaned(this.#cannotFire.map(({ name, emptySelectors }) => ({ name, detail: emptySelectors[0]!.message }))),
       noisiest: this.#noisiest,
       notified: notifications.list(),
       switchedOff: switchedOff(),
     }
+  }
+
+  /** Marks the rules that cannot fire, for the page of rules. */
+  marked(groups: readonly RuleGroupStatus[]): RuleGroupStatus[] {
+    const marks = new Map(this.#cannotFire.map(({ query, emptySelectors }) => [query, { emptySelectors }]))
+    return groups.map((group) => ({ ...group, rules: group.rules.map((rule) => ({ ...rule, ...marks.get(rule.query) })) }))
   }
 
   readonly #onProgress = (text: string): void => {
@@ -156,7 +162,7 @@ export class Trial {
   async #checkSelectors(): Promise<void> {
     const { prometheus, theirSeries, features } = this.#deps
     const options = { nowMs: await prometheus.nowMs(), lookbackMs: this.#facts.lookbackMs, owner: [], nativeAsClassic: false }
-    const stored = new StoredSeries(selectorReads(theirSeries(), this.#signal), options)
+    const stored = new StoredSeries(selectorReads((this.#theirSeries ??= theirSeries()), this.#signal), options)
     this.#cannotFire = await rulesThatCannotFire(await readGroups(prometheus), stored, features)
   }
 
@@ -164,14 +170,24 @@ export class Trial {
     const { prometheus, samples, backend, features, clock, usage } = this.#deps
     const theirs = { targets: await readTargets(prometheus), counts: pointsOf(await prometheus.get('query', { query: seriesCountMetric })) }
     const ours = { targets: (this.#ownTargets = await backend.targets.active()), counts: await this.#ownCounts() }
+    const groups = await backend.rules.groups()
+    const [failed, ...alsoFailed] = rulesWithoutPast(groups)
+    if (failed === undefined) this.#problems.delete('evaluate')
+    else
+      this.#problems.set(
+        'evaluate',
+        `Cannot evaluate ${failed.name}${alsoFailed.length > 0 ? ' and other rules' : ''}: ${failed.lastError}`,
+      )
     this.#ofScraping = [
-      ...compareDefinitions(await backend.rules.groups(), await readGroups(prometheus), features),
+      ...compareDefinitions(groups, await readGroups(prometheus), features),
       ...this.#targets.check(ours, theirs, this.#facts.version, clock.monotonicMs()),
     ]
     // Some targets are always coming, going or waiting for their first scrape
     const equalTargets = withVerdict(this.#ofScraping, 'equal').filter(({ subject }) => subject === 'target').length
     const isSameWork =
-      withVerdict(this.#ofScraping, 'different').length === 0 && equalTargets > 0.98 * Math.max(ours.targets.length, theirs.targets.length)
+      failed === undefined &&
+      withVerdict(this.#ofScraping, 'different').length === 0 &&
+      equalTargets > 0.98 * Math.max(ours.targets.length, theirs.targets.length)
     this.#cost.note(
       isSameWork ? { theirs: await prometheus.usage(), ours: usage(), atMs: clock.monotonicMs(), samplesRead: samples.count } : null,
     )
@@ -192,40 +208,9 @@ export class Trial {
 
   async #compareAlerts(): Promise<void> {
     const { prometheus, backend, clock } = this.#deps
-    const theirs = await readAlerts(prometheus).catch((thrown: unknown) => {
-      this.#alerts.interrupt()
-      throw thrown
-    })
+    const theirs = await readAlerts(prometheus)
     const groups = await backend.rules.groups()
     const ours = groups.flatMap(({ rules }) => rules.flatMap((rule) => (rule.kind === 'alerting' ? rule.alerts : [])))
     this.#alerts.check(ours, theirs, alertContext(groups, this.#ownTargets, this.#facts), clock.nowMs())
-  }
-}
-
-function alertContext(groups: readonly RuleGroupStatus[], targets: readonly ActiveTarget[], facts: PrometheusFacts): AlertContext {
-  const rules = Map.groupBy(
-    groups.flatMap(({ rules: own, intervalMs }) => own.map(({ name, lastError }) => ({ name, lastError, intervalMs }))),
-    ({ name }) => name,
-  )
-  const rulesOf = (labels: Labels) => rules.get(labelValue(labels, 'alertname')) ?? []
-  const jobs = new Map(targets.map(({ labels, scrapeInterval }) => [labelValue(labels, 'job'), parseDuration(scrapeInterval).ms]))
-  const slowestMs = Math.min(facts.lookbackMs, largest([facts.scrapeIntervalMs, ...jobs.values()]))
-  const receives =
-    ['web.enable-remote-write-receiver', 'web.enable-otlp-receiver'].some((name) => facts.flags[name] === 'true') ||
-    featuresOf(facts.flags).some((name) => name.endsWith('-receiver')) ||
-    /^remote_read:/m.test(facts.configYaml)
-  return {
-    // A scrape may run until its timeout, and a recording rule may stand between it and the alert
-    toleranceMs: (labels) =>
-      2 * (jobs.get(labelValue(labels, 'job')) ?? slowestMs) +
-      2 * largest([facts.evaluationIntervalMs, ...rulesOf(labels).map(({ intervalMs }) => intervalMs)]) +
-      10_000,
-    handicap(labels) {
-      const failed = rulesOf(labels).find(({ lastError }) => /\btrial\b|^remote_read/.test(lastError))
-      if (failed !== undefined) return `Its rule cannot read earlier samples: ${failed.lastError}.`
-      return receives && !jobs.has(labelValue(labels, 'job'))
-        ? 'Prometheus also gets samples from other servers, which the trial lacks.'
-        : ''
-    },
   }
 }

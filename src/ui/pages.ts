@@ -1,9 +1,7 @@
 // All pages by their addresses, each with a function that loads it.
 import type { ComponentType } from 'preact'
 import { pagesOfAlertmanager, pagesOfPrometheus, pagesOfTrial } from '../../protocols/http/pages.ts'
-import { serves } from './navigation/address.ts'
-
-export const isTrial = 'trial' in document.documentElement.dataset
+import { isTrial, serves } from './navigation/address.ts'
 
 export const pages = serves === 'alertmanager' ? pagesOfAlertmanager : { ...(isTrial && pagesOfTrial), ...pagesOfPrometheus }
 

@@ -89,8 +89,7 @@ describe.skipIf(skipped !== '')(`a trial ${skipped}`, { timeout: 120_000 }, () =
 
   async function start(flags) {
     const started = launch(`http://me:hunter2@${peers.address}/prefix/`, flags)
-    await until('it prints a report', () => started.child.ended || started.child.log.includes('Next step'), 90_000)
-    expect(started.child.log).toContain('Next step')
+    await expect.poll(() => started.child.log, { timeout: 90_000 }).toContain('Next step')
     const url = /Open (http:\/\/127.0.0.1:\d+)\/trial/.exec(started.child.log)[1]
     return { ...started, url, report: () => data(`${url}/api/promhive/trial`) }
   }
@@ -116,7 +115,13 @@ describe.skipIf(skipped !== '')(`a trial ${skipped}`, { timeout: 120_000 }, () =
     for (const path of ['label/job/values', 'labels', 'series?match[]=up', 'scrape_pools'])
       expect(await data(`${url}/api/v1/${path}`)).toEqual(await data(`${theirUrl}/api/v1/${path}`))
     expect(await (await fetch(`${url}/targets`)).text()).toContain('data-trial')
-    expect(child.log + JSON.stringify(found)).not.toMatch(/hunter2|glsa_/)
+    const { incidents } = await data(`${url}/api/promhive/incidents`)
+    expect(incidents.find(({ labels }) => labels.alertname === 'Always').state).toBe('firing')
+    expect((await data(`${url}/api/v1/rules?rule_name[]=Typo`)).groups[0].rules[0].emptySelectors).toHaveLength(1)
+    const foreign = await fetch(`${url}/api/v1/labels`, { headers: { origin: 'http://localhost:1' } })
+    expect(foreign.headers.get('access-control-allow-origin')).toBeNull()
+    const commandLine = await (await fetch(`${url}/debug/pprof/cmdline`)).text()
+    expect(child.log + commandLine + JSON.stringify(found)).not.toMatch(/hunter2|glsa_/)
   })
 
   it('with the outputs of production, reports differences and changes nothing', async () => {

@@ -58,7 +58,7 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
   const created = Promise.withResolvers<Trial>()
   const backendOf = (deps: BackendDependencies): ApiBackend => {
     const request = scrapes ? deps.request : mirroredStatus(deps.request, prometheus, clock)
-    const backend = apiBackend({ ...deps, request, diagnosed: () => deps.queries().queryable })
+    const backend = apiBackend({ ...deps, request, hasOnlySamples: !scrapes, diagnosed: () => deps.queries().queryable })
     const trial = new Trial({
       ...setup,
       backend,
@@ -74,7 +74,8 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
       },
     })
     created.resolve(trial)
-    return { ...backend, trialRoutes: trialRoutes(trial, deps) }
+    const rules = scrapes ? backend.rules : { ...backend.rules, groups: async () => trial.marked(await backend.rules.groups()) }
+    return { ...backend, rules, trialRoutes: trialRoutes(trial, deps) }
   }
   setThreadFlags()
   const compute = nodeCompute({ threads: [] })

@@ -39,6 +39,8 @@ const say = (line: string): void => console.error(oneLine(line))
 
 export async function trial(argv: readonly string[]): Promise<number> {
   nameSourcesInStacks()
+  // /debug/pprof/cmdline would show the passwords in URLs
+  process.argv.length = 3
   const given = divideArguments(argv)
   const parsed = parseFlags(
     trialFlagTable,
@@ -96,13 +98,13 @@ async function run(given: TrialArguments, flags: FlagValues<typeof trialFlagTabl
   })
   try {
     if (await Promise.race([comparisons.start().then(() => true), ended.promise])) {
-      print(`${reportText(comparisons.report(), url)}\n`)
+      print(`${reportText(comparisons.report(), url, 5)}\n`)
       say(invitation)
     }
     await ended.promise
   } finally {
     endChecks()
-    print(reportText(comparisons.report(), null))
+    print(reportText(comparisons.report(), null, process.stdout.isTTY ? 20 : Infinity))
     comparisons.stop()
     // Nothing has to be saved, so a rule that waits for Prometheus need not finish
     await Promise.race([running.stop(), clock.sleep(5_000)])

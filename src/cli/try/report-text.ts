@@ -16,13 +16,12 @@ import {
 import { largest } from '../../base/extremes.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 
-/** @param url of the trial; null once it has ended. The text is then all that remains, so its lists are complete. */
-export function reportText(report: TrialReport, url: string | null): string {
+/** @param url of the trial; null once it has ended. @param shownMax items of each list. */
+export function reportText(report: TrialReport, url: string | null, shownMax: number): string {
   const { prometheus, comparisons, obstacles, problems, progress } = report
-  const shownMax = url === null ? Infinity : 5
   const items = (all: readonly (Remark | Comparison)[]): string[] => [
     ...all.slice(0, shownMax).flatMap((one) => itemLines(one, url, prometheus.url)),
-    ...(all.length > shownMax ? [`    … and ${all.length - shownMax} more on the page`] : []),
+    ...(all.length > shownMax ? [`    … and ${all.length - shownMax} more`] : []),
   ]
   const list = (title: string, all: readonly Remark[]): string[] =>
     all.length === 0 ? [] : ['', `  ${title} (${all.length})`, ...items(all)]

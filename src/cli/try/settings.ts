@@ -29,6 +29,8 @@ export async function trialSettings(given: TrialArguments, facts: PrometheusFact
     'web.listen-address': `127.0.0.1:${await freePort()}`,
     'query.lookback-delta': printDuration(facts.lookbackMs),
     'enable-feature': featuresOf(facts.flags).join(','),
+    // Otherwise any web site could read, through a visitor's trial, what the password of Prometheus protects
+    'web.cors.origin': '^$',
     'log.level': 'error',
     ...(has('alertmanager.config.file') && { 'alertmanager.web.listen-address': `127.0.0.1:${await freePort()}` }),
   }

@@ -23,6 +23,8 @@ export type IncidentDependencies = Readonly<{
   settings: Settings
   loaded: () => Loaded
   incidents: Incidents
+  /** Another server evaluates the rules, so that nothing is recorded here. */
+  hasOnlySamples?: boolean
   state: LifeBackend['state']
   storage: () => Storage
   queries: () => Readonly<{ queryable: Pick<Queryable, 'statistics'> }>
@@ -47,7 +49,7 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
     if (request.port === 'alertmanager' && serverHasOwnUsers())
       throw new PromhiveError('FORBIDDEN', 'the server has its own users (--web.config.file): request incidents at its address')
     const hidesAlertmanager = request.port === 'server' && alertmanagerHasOwnUsers()
-    const samples = { select: sampleReader(series, request), gapMs: gapMsOf(deps) }
+    const samples = { select: sampleReader(series, request), gapMs: gapMsOf(deps), isLive: deps.hasOnlySamples === true }
     const reader = await deps.incidents.reader({ scope: request.scope, samples, hidesAlertmanager })
     const data = await work(reader)
     const ofBucket = filter === undefined ? [] : await bucketWarnings(deps, series, request, filter, reader.recordedSinceMs)

@@ -5,13 +5,13 @@ import type { Comparison, Outcome } from '../../../protocols/http/trial.ts'
 import { labelsKey, labelValue, printLabels, withLabel, type Labels } from '../../model/labels.ts'
 import { graphLinks, notCompared } from './expressions.ts'
 
-type Firing = { readonly fromMs: number; untilMs: number | null }
+type Firing = Readonly<{ fromMs: number; untilMs: number | null }>
 type Episode = {
   readonly labels: Labels
   /** Promhive's, and that of Prometheus. */
   readonly sides: [Firing | null, Firing | null]
   mismatchSinceMs: number | null
-  /** Set by a mismatch beyond the tolerance. */
+  /** Null while nothing speaks against equality. */
   outcome: Outcome | null
 }
 
@@ -26,8 +26,11 @@ const endedMax = 2_000
 export class AlertComparison {
   readonly #open = new Map<string, Episode>()
   readonly #ended: Comparison[] = []
+  #checkedMs: number | null = null
 
   check(ours: readonly AlertStatus[], theirs: readonly AlertStatus[], context: AlertContext, nowMs: number): void {
+    const unseenMs = nowMs - (this.#checkedMs ?? nowMs)
+    this.#checkedMs = nowMs
     // Two rules may have alerts with the same labels. The firing one counts
     const sides = [ours, theirs].map((all) => new Map([...all, ...all.filter(isFiring)].map((alert) => [labelsKey(alert.labels), alert])))
     for (const { labels } of [...ours, ...theirs].filter(isFiring))
@@ -35,20 +38,9 @@ export class AlertComparison {
         this.#open.set(labelsKey(labels), { labels, sides: [null, null], mismatchSinceMs: null, outcome: null })
     for (const [key, episode] of this.#open) {
       const [own, other] = sides.map((side) => side.get(key))
-      for (const [i, alert] of [own, other].entries()) {
-        if (isFiring(alert)) (episode.sides[i] ??= { fromMs: nowMs, untilMs: null }).untilMs = null
-        else if (episode.sides[i]) episode.sides[i].untilMs ??= nowMs
-      }
-      episode.mismatchSinceMs = isFiring(own) === isFiring(other) ? null : Math.min(episode.mismatchSinceMs ?? nowMs, nowMs)
-      const hasLasted = episode.mismatchSinceMs !== null && nowMs - episode.mismatchSinceMs > context.toleranceMs(episode.labels)
-      if (hasLasted && episode.outcome?.verdict !== 'different') episode.outcome = mismatchOutcome(episode.labels, own, other, context)
+      advance(episode, [own, other], context, { nowMs, unseenMs })
       if (!isFiring(own) && !isFiring(other)) this.#end(key, episode)
     }
-  }
-
-  /** To be called when a check fails, because nothing says that a mismatch has lasted meanwhile. */
-  interrupt(): void {
-    for (const episode of this.#open.values()) episode.mismatchSinceMs &&= Infinity
   }
 
   list(): Comparison[] {
@@ -70,12 +62,33 @@ export class AlertComparison {
 
 const isFiring = (alert: AlertStatus | undefined): boolean => alert?.state === 'firing'
 
-function mismatchOutcome(labels: Labels, own: AlertStatus | undefined, other: AlertStatus | undefined, context: AlertContext): Outcome {
-  const handicap = context.handicap(labels)
-  if (handicap !== '') return notCompared(handicap)
-  if (own && other && Math.abs(own.activeAtMs - other.activeAtMs) > context.toleranceMs(labels))
-    return notCompared('It is active in both, but its "for" began at different times, as after a start or near a threshold.')
-  return { verdict: 'different', detail: '' }
+/** `unseenMs` has passed since the previous check. */
+function advance(
+  episode: Episode,
+  [own, other]: readonly (AlertStatus | undefined)[],
+  context: AlertContext,
+  { nowMs, unseenMs }: Readonly<{ nowMs: number; unseenMs: number }>,
+): void {
+  const { labels, sides } = episode
+  const toleranceMs = context.toleranceMs(labels)
+  const hasGap = unseenMs > toleranceMs / 2
+  for (const [i, alert] of [own, other].entries()) {
+    if (isFiring(alert) === (sides[i]?.untilMs === null)) continue
+    sides[i] = { fromMs: sides[i]?.fromMs ?? nowMs, untilMs: isFiring(alert) ? null : nowMs }
+    if (hasGap) episode.outcome ??= notCompared('It changed while Prometheus was slow or unreachable.')
+  }
+  const isMismatch = isFiring(own) !== isFiring(other)
+  const beganApart = own !== undefined && other !== undefined && Math.abs(own.activeAtMs - other.activeAtMs) > toleranceMs / 2
+  const doubt = !isMismatch
+    ? ''
+    : beganApart
+      ? 'It is active in both, but its "for" began at different times, as after a gap in the samples.'
+      : context.handicap(labels)
+  if (doubt !== '') episode.outcome ??= notCompared(doubt)
+  // Only a mismatch that is watched throughout, and has no explanation, becomes a difference
+  if (!isMismatch) episode.mismatchSinceMs = null
+  else if (episode.mismatchSinceMs === null || hasGap || doubt !== '') episode.mismatchSinceMs = nowMs
+  else if (nowMs - episode.mismatchSinceMs > toleranceMs) episode.outcome = { verdict: 'different', detail: '' }
 }
 
 function comparisonOf({ labels, sides, mismatchSinceMs, outcome }: Episode): Comparison {

@@ -3,12 +3,16 @@ import type { TrialReport } from '../../../protocols/http/trial.ts'
 
 export type ProcessUsage = Readonly<{ cpuSeconds: number; memoryBytes: number }>
 export type CostReading = Readonly<{ atMs: number; ours: ProcessUsage; theirs: ProcessUsage; samplesRead: number }>
+/** Its length, and the CPU seconds of both. */
+type Period = Readonly<{ ms: number; ours: number; theirs: number }>
 
 const measuredMsMin = 60_000
+/** Only recent periods count, because a new process spends its first minutes compiling. */
+const measuredMsMax = 600_000
 
 export class CostComparison {
   #last: CostReading | null = null
-  #sums = { ms: 0, ours: 0, theirs: 0 }
+  readonly #periods: Period[] = []
 
   /** @param reading null while the servers do different work. */
   note(reading: CostReading | null): void {
@@ -18,25 +22,28 @@ export class CostComparison {
     const theirs = reading.theirs.cpuSeconds - last.theirs.cpuSeconds
     // Prometheus has restarted, or does not show its CPU time
     if (!(theirs >= 0)) return
-    this.#sums.ms += reading.atMs - last.atMs
-    this.#sums.ours += reading.ours.cpuSeconds - last.ours.cpuSeconds
-    this.#sums.theirs += theirs
+    this.#periods.push({ ms: reading.atMs - last.atMs, ours: reading.ours.cpuSeconds - last.ours.cpuSeconds, theirs })
+    while (this.#sum('ms') - this.#periods[0]!.ms >= measuredMsMax) this.#periods.shift()
+  }
+
+  #sum(key: keyof Period): number {
+    return this.#periods.reduce((sum, period) => sum + period[key], 0)
   }
 
   result(): TrialReport['cost'] {
-    const [last, sums] = [this.#last, this.#sums]
+    const [last, ms] = [this.#last, this.#sum('ms')]
     const none = (note: string): TrialReport['cost'] => ({ figures: null, note })
-    if (last === null) return none('Not measured, because the two do not scrape the same targets and run the same rules.')
+    if (last === null) return none('Measured only while both scrape the same targets and run the same rules.')
     if (Number.isNaN(last.theirs.cpuSeconds + last.theirs.memoryBytes))
       return none('Not measured, because /metrics of Prometheus lacks its CPU and memory.')
-    if (sums.ms < measuredMsMin)
+    if (ms < measuredMsMin)
       return none('Not measured yet: that takes a minute in which no page or comparison reads samples from Prometheus.')
-    const usageOf = (side: 'ours' | 'theirs') => ({ cores: (1000 * sums[side]) / sums.ms, memoryBytes: last[side].memoryBytes })
+    const usageOf = (side: 'ours' | 'theirs') => ({ cores: (1000 * this.#sum(side)) / ms, memoryBytes: last[side].memoryBytes })
     return {
       figures: { ours: usageOf('ours'), theirs: usageOf('theirs') },
       note:
-        `CPU over ${Math.round(sums.ms / 60_000)} min, and resident memory now. Prometheus also serves its users and outputs, and holds ` +
-        'up to three hours of samples. Promhive also runs this comparison, and holds the earlier samples that its rules need.',
+        `CPU over ${Math.round(ms / 60_000)} min, and resident memory now. Prometheus also serves its users and outputs, and holds ` +
+        'up to three hours of samples. A trial needs more than a server: it also compares, and holds earlier samples for its rules.',
     }
   }
 }

@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { newAddress, newPrometheusAddress, type Serves } from './old-links.ts'
 
 export const serves: Serves = document.documentElement.dataset['serves'] === 'alertmanager' ? 'alertmanager' : 'prometheus'
+export const isTrial = 'trial' in document.documentElement.dataset
 const home = serves === 'alertmanager' ? 'notifications' : 'overview'
 
 export type Address = Readonly<{ page: string; parameters: URLSearchParams }>

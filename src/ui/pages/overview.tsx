@@ -21,6 +21,7 @@ import styles from './overview/overview.module.css'
 import { NoRows, OverviewSection } from './overview/section.tsx'
 import { Sites, useSites } from './overview/sites.tsx'
 import { Summary } from './overview/summary.tsx'
+import { isTrial } from '../navigation/address.ts'
 
 const dashboardsMax = 12
 
@@ -47,9 +48,11 @@ export default function OverviewPage() {
           <Summary alerts={alerts} targets={targets} sites={sites} machines={machines} range={range} />
         </LoadBoundary>
       </div>
-      {!isTenant && alerts.loaded.gaps.length + targets.gaps.length === 0 && alerts.loaded.answer !== null && counts !== undefined && (
-        <NextStep targets={counts.up + counts.down + counts.unknown} hasRules={alerts.rules.length > 0} />
-      )}
+      {!isTenant &&
+        !isTrial &&
+        alerts.loaded.gaps.length + targets.gaps.length === 0 &&
+        alerts.loaded.answer !== null &&
+        counts !== undefined && <NextStep targets={counts.up + counts.down + counts.unknown} hasRules={alerts.rules.length > 0} />}
       <div class={styles.page}>
         <div class={styles.layout}>
           <div>

@@ -1,6 +1,7 @@
 // Names the flag that a feature needs, to users who would have the right to use it.
 import { may } from '../server/caller.ts'
 import { useFlags } from '../server/flags.ts'
+import { isTrial } from '../navigation/address.ts'
 
 const features = {
   'Editing dashboards': ['web.enable-dashboard-editing', 'edit'],
@@ -11,7 +12,7 @@ const features = {
 export function SwitchedOff({ feature }: { feature: keyof typeof features }) {
   const flags = useFlags()
   const [flag, right] = features[feature]
-  if (flags === null || flags[flag] === 'true' || !may(right)) return null
+  if (isTrial || flags === null || flags[flag] === 'true' || !may(right)) return null
   return (
     <p class="hint small">
       {feature} is off. Start the server with <code>--{flag}</code> to switch it on.

@@ -60,13 +60,16 @@ describe('with a check every 10 s', () => {
     ['lllllFF', 'FFFFFFF', 'unknown'],
     ['FFFFFF.', 'F......', 'different'],
     ['FFFFFFF', '.????.F', 'equal'],
+    ['FFFFFF.', 'F.????.', 'unknown'],
+    ['F.llll..', 'FFFFFFF.', 'unknown'],
+    ['Fl.....', 'FFFFFFF', 'different'],
   ])('the alerts %s and %s are %s', (ours, theirs, verdict) => {
     const comparison = new AlertComparison()
     const alerts = (mark) =>
       mark === '.' ? [] : [{ labels: ['alertname', 'A'], state: mark === 'F' ? 'firing' : 'pending', activeAtMs: mark === 'l' ? 1e6 : 0 }]
     for (let i = 0; i < ours.length; i++)
-      if (theirs[i] === '?') comparison.interrupt()
-      else comparison.check(alerts(ours[i]), alerts(theirs[i]), { toleranceMs: () => 25_000, handicap: () => '' }, (i + 1) * 10_000)
+      if (theirs[i] !== '?')
+        comparison.check(alerts(ours[i]), alerts(theirs[i]), { toleranceMs: () => 25_000, handicap: () => '' }, (i + 1) * 10_000)
     expect(comparison.list().map((one) => one.verdict)).toEqual([verdict])
   })
 

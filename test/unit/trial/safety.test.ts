@@ -10,7 +10,7 @@ afterEach(() => vi.useRealTimers())
 function fakeClock() {
   vi.useFakeTimers({ now: 0 })
   const after = (ms, task) => {
-    const timer = setTimeout(task, ms)
+    const timer = setTimeout(() => task(), ms)
     return { cancel: () => clearTimeout(timer) }
   }
   return { monotonicMs: () => Date.now(), after }
