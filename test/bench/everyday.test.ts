@@ -7,6 +7,8 @@
 //   QUERIES       a JSON file with a list of queries, or a Grafana dashboard. They may use $node, $job and $__rate_interval
 //   OTHERS        other builds of Promhive, such as an earlier release: NAME=CHECKOUT/src/cli/promhive.js, comma-separated
 //   DATA          a directory that keeps the data for later runs. Each run works on a copy
+//   WORKLOADS     a pattern for the names of those that run, such as dashboard|burn
+//   ROUNDS        how often each workload runs (8)
 //   IDLE_SECONDS  until memory is measured again (180)
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -30,11 +32,11 @@ import { difference } from '../support/query-responses.ts'
 import { root } from '../support/server.ts'
 import { cpuStopwatch, mebibytesOf } from '../support/usage.ts'
 
-const { BENCH, SCALE = 1, MEMORY, QUERIES, DATA, IDLE_SECONDS = 180 } = process.env
+const { BENCH, SCALE = 1, MEMORY, QUERIES, DATA, WORKLOADS = '', ROUNDS = 8, IDLE_SECONDS = 180 } = process.env
 const [own, ...peers] = comparedServers
 const programs = [...peers, ...[...otherBuilds, own].map((program) => ({ ...program, isPromhive: true }))]
 /** The later figures are medians of the rounds after the warm-up. */
-const [rounds, warmUpRounds] = [8, 3]
+const [rounds, warmUpRounds] = [Number(ROUNDS), Math.floor(ROUNDS * 0.4)]
 
 async function start(program, { from, memory }) {
   const flags = program.isVictoria
@@ -93,7 +95,7 @@ function workloadsOf({ exporterText, endMs }) {
   const dashboard = (seconds, step) => ({
     connections: 6,
     pathsOf(round) {
-      const variables = { $node: `m${round}`, $job: 'node', $__rate_interval: `${Math.max(120, step + 30)}s` }
+      const variables = { $node: `m${round % 8}`, $job: 'node', $__rate_interval: `${Math.max(120, step + 30)}s` }
       const queries = panels.map((panel) => panel.replace(/\$\w+/g, (name) => variables[name] ?? name))
       return queries.map((query) => pathOf('query_range', { query, start: end - seconds, end, step }))
     },
@@ -155,6 +157,7 @@ it.skipIf(BENCH !== '1' || peers.length === 0)(
     const reportMemory = (when) => report(`memory ${when}, MiB`, ({ pid }) => mebibytesOf(pid, 'RssAnon'))
     reportMemory('at the start')
     for (const [name, { connections, pathsOf }] of Object.entries(workloadsOf(description))) {
+      if (!new RegExp(WORKLOADS).test(name)) continue
       const [cpu, wall] = [servers.map(() => []), servers.map(() => [])]
       for (let round = 0; round < rounds; round++) {
         const paths = pathsOf(round)
