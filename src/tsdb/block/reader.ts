@@ -243,8 +243,8 @@ export class BlockReader implements SeriesSource {
   }
 
   /**
-   * Like `readSeries`, for a series without deletions. Once the chunks that lie wholly within the range have been decoded, their summary
-   * takes their place. Returns whether it has.
+   * Like `readSeries`, for a series without deletions. If possible, a summary takes the place of the chunks that lie wholly within the
+   * range. Returns whether it has.
    */
   readSummary(ref: number, startMs: number, endMs: number, into: SampleColumns, summaries: SummaryTable): boolean {
     if (this.#isWithin(startMs, endMs) && summaries.read(ref, into)) return true
@@ -255,15 +255,16 @@ export class BlockReader implements SeriesSource {
     const from = minTimes[0]! < startMs ? 1 : 0
     const to = Math.max(from, maxTimes[chunkCount - 1]! > endMs ? chunkCount - 1 : chunkCount)
     this.#decodeChunks(0, from, startMs, endMs, into)
-    const isKnown = from < to && summaries.read(ref, into, minTimes[from], maxTimes[to - 1])
-    if (from < to && !isKnown) {
+    let hasSummary = from < to && summaries.read(ref, into, minTimes[from], maxTimes[to - 1])
+    if (from < to && !hasSummary) {
       const first = into.length
       this.#decodeChunks(from, to, startMs, endMs, into)
       // Blocks of an old Prometheus may have chunks beyond their range, so a window may contain the block but not these
-      if (minTimes[0]! >= this.#meta.minTime && maxTimes[chunkCount - 1]! < this.#meta.maxTime) summaries.keep(ref, into, first)
+      if (minTimes[0]! >= this.#meta.minTime && maxTimes[chunkCount - 1]! < this.#meta.maxTime)
+        hasSummary = summaries.keep(ref, into, first)
     }
     this.#decodeChunks(to, chunkCount, startMs, endMs, into)
-    return isKnown
+    return hasSummary
   }
 
   /** Decodes the chunks [from, to) of the series that was read last. */

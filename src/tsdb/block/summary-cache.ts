@@ -95,18 +95,21 @@ export class SummaryTable {
     return true
   }
 
-  /** Replaces the summary of a series by that of the samples from index `from` on, if they have one and there is room. */
-  keep(ref: number, columns: SampleColumns, from: number): void {
+  /** Replaces the samples from index `from` on by their summary, and keeps that. Returns false if they have none, or there is no room. */
+  keep(ref: number, columns: SampleColumns, from: number): boolean {
     const summary = summarize(columns, from, this.#kind)
-    if (summary === null) return
+    if (summary === null) return false
     const index = this.#indexOf(ref)
     let at = this.#positions[index]!
     if (at < 0 || summaryLength(this.#data, at) < summary.length) {
-      if (this.#used + summary.length > this.#data.length && !this.#grow(summary.length)) return
+      if (this.#used + summary.length > this.#data.length && !this.#grow(summary.length)) return false
       at = this.#positions[index] = this.#used
       this.#used += summary.length
     }
     this.#data.set(summary, at)
+    columns.length = from
+    appendSummary(this.#data, at, columns)
+    return true
   }
 
   /** Returns the bytes that the table has reserved. A paused query may still use it, but it no longer grows. */

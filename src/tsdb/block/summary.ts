@@ -17,36 +17,51 @@ export const fallsMax = 32
 export function summarize(columns: SampleColumns, from: number, kind: SummaryKind): number[] | null {
   const { times, values, bits, length } = columns
   if (from === length || !columns.hasPlainFloats) return null
+  let first = from
+  while (first < length - 1 && isStaleAt(bits, first)) first++
   // The ends are kept even if they are staleness markers, so that an overlap with other parts of the storage is noticed
-  const indexes = [from, length - 1]
-  let [first, last, lowest, highest] = [-1, -1, -1, -1]
-  let [samples, changes, falls] = [0, 0, 0]
-  for (let i = from; i < length; i++) {
+  const indexes = [from, first]
+  const keepsFalls = kind === 'resets'
+  let last = first
+  let lowest = first
+  let highest = first
+  let samples = 0
+  let changes = 0
+  for (let i = first, falls = 0; i < length; i++) {
     const value = values[i]!
-    if (value !== value) {
+    if (value > values[last]!) {
+      changes++
+      if (value > values[highest]!) highest = i
+    } else if (value < values[last]!) {
+      changes++
+      if (value < values[lowest]!) lowest = i
+      if (keepsFalls && ++falls > fallsMax) return null
+      if (keepsFalls) indexes.push(last, i)
+    } else if (value !== value) {
       if (isStaleAt(bits, i)) continue
       return null
     }
-    if (samples++ === 0) first = lowest = highest = i
-    else if (value !== values[last]) {
-      changes++
-      if (kind === 'extremes') {
-        if (value < values[lowest]!) lowest = i
-        if (value > values[highest]!) highest = i
-      } else if (value < values[last]!) {
-        if (++falls > fallsMax) return null
-        indexes.push(last, i)
-      }
-    }
+    samples++
     last = i
   }
-  if (samples > 0) indexes.push(first, last, lowest, highest)
+  if (!keepsFalls) indexes.push(Math.min(lowest, highest), Math.max(lowest, highest))
+  indexes.push(last, length - 1)
+  return encodeSummary(times, values, indexes, samples, changes)
+}
 
-  const kept = [...new Set(indexes)].sort((a, b) => a - b)
-  const keptValues = kept.map((i) => values[i]!).filter((value) => value === value)
-  const keptChanges = keptValues.filter((value, k) => k > 0 && value !== keptValues[k - 1]).length
-  const summary = [kept.length, samples - keptValues.length, changes - keptChanges]
-  for (const i of kept) summary.push(times[i]!, values[i]!)
+/** @param indexes of the kept samples; ascending, with repetitions. `samples` and `changes` are those of the whole run. */
+function encodeSummary(times: Float64Array, values: Float64Array, indexes: readonly number[], samples: number, changes: number): number[] {
+  const summary = [0, samples, changes]
+  let previous = -1
+  for (const i of indexes) {
+    if (i === previous) continue
+    const value = values[i]!
+    summary.push(times[i]!, value)
+    summary[0]!++
+    if (value === value) summary[1]!--
+    if (previous >= 0 && (value < values[previous]! || value > values[previous]!)) summary[2]!--
+    previous = i
+  }
   return summary
 }
 

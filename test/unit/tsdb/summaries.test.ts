@@ -1,5 +1,5 @@
 // Functions over long windows read summaries in place of chunks. Results, annotations and statistics must equal those of decoding.
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
@@ -146,10 +146,13 @@ it.each([
   { falls: fallsMax, omitted: 998 - 2 * fallsMax },
   { falls: fallsMax + 1, omitted: 0 },
 ])('a repeated rate over $falls resets omits $omitted of 1,000 samples, until it is no longer used', ({ falls, omitted }) => {
-  const { cache, counts, answer, add } = storage(1 << 20)
+  const { cache, blocks, counts, answer, add } = storage(1 << 20)
   add([{ labels: { __name__: 'm' }, samples: Array.from({ length: 1_000 }, (_, i) => [i * stepMs, i <= falls * 10 ? i % 10 : i]) }])
-  expect(answer('rate(m[30d])', 1_000 * stepMs, true)).toBe(answer('rate(m[30d])', 1_000 * stepMs, true))
+  const first = answer('rate(m[30d])', 1_000 * stepMs, true)
   expect(counts.omitted).toBe(omitted)
+  const decode = vi.spyOn(blocks[0].chunks, 'decode')
+  expect(answer('rate(m[30d])', 1_000 * stepMs, true)).toBe(first)
+  expect(decode.mock.calls.length === 0).toBe(omitted > 0)
   for (let i = 0; i < idleTrimsMax; i++) cache.trim()
   expect(cache.bytes).toBeGreaterThan(0)
   cache.trim()
