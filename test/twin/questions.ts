@@ -125,6 +125,10 @@ export class Questions {
       ...atLongSteps.map((text) =>
         query({ query: text, ...requests.rangeForm({ startMs: this.#startMs, endMs: this.#endMs }), step: '1801' }),
       ),
+      // These read summaries of blocks. The second of each kind finds them in the cache
+      ...['resets', ...(isVersion3 ? ['increase'] : []), 'changes', 'max_over_time'].map((name) =>
+        instant(`sum by (code) (${name}(http_requests_total[${this.#endMs - this.#startMs}ms]))`, this.#endMs),
+      ),
       ...histogramsIn2.map((text) => instant(text, this.#time())),
       ...(isVersion3 ? some(drawn * 2, () => this.#promql(randomHistogramQuery)) : []),
       ...['labels', 'label/__name__/values', 'label/pod/values'].map((path) => this.#list(path, null)),

@@ -117,7 +117,7 @@ it.each(Array.from({ length: repetitions(9) }, (_, seed) => seed))('summaries eq
   head.index()
   const events = [
     (step) => blocks.forEach((block) => block.delete([equals('shape', pick(rng, names))], step * stepMs, (step + 5) * stepMs)),
-    (step, round) => addBlock(step, step + 7 + round, [pick(rng, names)]),
+    (step, round) => addBlock(step, step + 7 + round, ['gauge', pick(rng, ['counter', 'stale'])]),
     (step) => head.outOfOrder.insert(0, rng.below(names.length), step * stepMs, { high: 1, low: 1, histogram: null }),
     () => blocks.length > 1 && compact(rng.below(blocks.length - 1)),
     () => Array.from({ length: idleTrimsMax + rng.below(2) }, () => cache.trim()),
@@ -134,7 +134,7 @@ it.each(Array.from({ length: repetitions(9) }, (_, seed) => seed))('summaries eq
       for (const use of ['first', 'second']) expect(answer(query, timeMs, true, usesStarts), `${query}, ${use} use`).toBe(wanted)
     }
     expect(cache.bytes).toBeLessThanOrEqual(cacheBytes)
-    pick(rng, events)(rng.below(120), round)
+    events[(seed + round) % events.length](rng.below(120), round)
   }
   expect(counts.omitted).toBeGreaterThan(500)
   for (const block of blocks) block.close()
