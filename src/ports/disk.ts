@@ -1,4 +1,6 @@
 import { ifUsable } from '../base/file-errors.ts'
+import type { Steps } from '../base/steps.ts'
+
 /**
  * Files and directories. Paths are absolute or relative to the process. Reads and writes of open files are synchronous, because storage
  * workers need them next to the data. `writeSynced` and `sync` are asynchronous for the log, which is on the main thread.
@@ -99,6 +101,11 @@ export function replaceFile(disk: Disk, path: string, bytes: Uint8Array, draft =
     throw thrown
   }
   disk.syncDirectory(directoryOf(path))
+}
+
+/** Syncs a directory in a pause, if the caller grants one. */
+export function* syncDirectorySteps(disk: Disk, path: string): Steps {
+  if ((yield () => disk.syncNames(path)) !== true) disk.syncDirectory(path)
 }
 
 /**

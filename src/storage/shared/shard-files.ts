@@ -6,7 +6,7 @@ import { ifUsable, isInaccessible } from '../../base/file-errors.ts'
 import { freeColumn } from '../../base/short-lived-columns.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Steps } from '../../base/steps.ts'
-import { makeDurableDirectory, type Disk, type DiskFile } from '../../ports/disk.ts'
+import { makeDurableDirectory, syncDirectorySteps, type Disk, type DiskFile } from '../../ports/disk.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
 import { listNumbered } from '../../ports/foreign-files.ts'
 import { blockNames, deleteBlock, linkBlock } from '../../tsdb/block/directory.ts'
@@ -245,11 +245,13 @@ export type WrittenSnapshot = Readonly<{ applied: number; series: number; bytes:
 /**
  * Writes a durable snapshot of the shard as it is at the first step, then removes all but the two newest snapshots. The caller must cancel
  * it if anything is removed from the shard between two steps.
+ * @param saveFirst writes what must be durable before the snapshot gets its name.
  */
 export function* writeSnapshot(
   disk: Disk,
   dataDirectory: string,
   given: Readonly<{ head: Head; state: ShardState; packs: boolean }>,
+  saveFirst?: Steps,
 ): Steps<WrittenSnapshot> {
   const { head, state, packs } = given
   const directory = shardDirectory(dataDirectory, state.shard)
@@ -263,6 +265,7 @@ export function* writeSnapshot(
     series = yield* encodeSnapshot(head, state, (bytes) => out.put(bytes), packs)
     const written = out.end()
     if ((yield () => file.sync()) !== true) file.syncNow()
+    if (saveFirst !== undefined) yield* saveFirst
     size = written
   } finally {
     file.close()
@@ -270,7 +273,7 @@ export function* writeSnapshot(
     if (size === 0) disk.remove(temporary)
   }
   disk.rename(temporary, `${directory}/${name}`)
-  disk.syncDirectory(directory)
+  yield* syncDirectorySteps(disk, directory)
   for (const old of snapshotNames(disk, directory).slice(2)) disk.remove(`${directory}/${old}`)
   return { applied: state.applied, series, bytes: size }
 }

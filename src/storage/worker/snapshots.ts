@@ -140,8 +140,7 @@ export class WorkerSnapshots {
     const packs = !schedule.isShortLived(shard.id)
     schedule.began(shard.id)
     // A restart does not apply the records before the snapshot again
-    shard.decisions?.save()
-    return writeSnapshot(disk, dataDirectory, { ...shard.state(), packs })
+    return writeSnapshot(disk, dataDirectory, { ...shard.state(), packs }, shard.decisions?.saveSteps())
   }
 }
 

@@ -7,7 +7,7 @@
 // A segment belongs to one shard, so that a shard can be moved to another node. Its file is ‹directory›/‹file number, 8 digits›.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
-import type { Disk } from '../../ports/disk.ts'
+import { syncDirectorySteps, type Disk } from '../../ports/disk.ts'
 import { firstCapacity, growTo } from '../../base/grow-column.ts'
 import type { SampleColumns } from '../../model/samples.ts'
 import { isDamage } from '../block/corrupt.ts'
@@ -238,7 +238,7 @@ export class ChunkStore {
       yield
       yield* this.#pool.save(segment)
     }
-    this.#disk.syncDirectory(this.#directoryOf(shard))
+    yield* syncDirectorySteps(this.#disk, this.#directoryOf(shard))
     return out
   }
 

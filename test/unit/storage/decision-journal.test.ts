@@ -58,3 +58,19 @@ it('a full disk neither loses decisions nor collects temporary files', () => {
   expect(disk.list('/s')).toEqual(['decisions-1-2'])
   expect(journal.read(1, 2).records).toHaveLength(2)
 })
+
+it.each([
+  ['a record', () => {}, ['decisions-1-1', 'decisions-2-2']],
+  ['a record and another save', (journal) => journal.save(), ['decisions-1-2']],
+])('%s while a save waits for the disk', async (_, act, files) => {
+  const { disk, journal } = open()
+  journal.add(1, Uint8Array.of(1))
+  const steps = journal.saveSteps()
+  await steps.next().value()
+  journal.add(2, Uint8Array.of(2))
+  act(journal)
+  for (let step = steps.next(true); !step.done; step = steps.next(true)) await step.value()
+  journal.save()
+  const reader = new DecisionReader(async (_, from) => journal.read(from, 2), 0)
+  expect([disk.list('/s'), ...(await reader.of(1)), ...(await reader.of(2))]).toEqual([files, 1, 2])
+})

@@ -7,7 +7,8 @@ import { ByteWriter } from '../../../base/bytes.ts'
 import { crc32c } from '../../../base/crc32c.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
-import { replaceFile, type Disk } from '../../../ports/disk.ts'
+import { finishSteps, type Steps } from '../../../base/steps.ts'
+import { syncDirectorySteps, type Disk } from '../../../ports/disk.ts'
 import { corrupt } from '../../../tsdb/block/corrupt.ts'
 import { encodeDecisions, type DecisionRange, type RecordDecisions } from '../../shared/decisions.ts'
 import { decisionFiles } from '../../shared/shard-files.ts'
@@ -44,15 +45,34 @@ export class DecisionJournal {
 
   /** Makes all decisions durable. Throws the errors of the disk. */
   save(): void {
-    if (this.#unsaved === null) return
-    const { from, until, records } = this.#unsaved
+    finishSteps(this.saveSteps())
+  }
+
+  /** Like `save`, for the decisions that exist at the first step. */
+  *saveSteps(): Steps {
+    const unsaved = this.#unsaved
+    if (unsaved === null) return
+    const { from, until, bytes, records } = unsaved
     const packed = codec.pack(records)
     const out = new ByteWriter(4 + packed.length)
     out.u32(crc32c(packed))
     out.raw(packed)
-    // The name changes with each record, so every failed attempt would otherwise leave a temporary file.
-    replaceFile(this.#disk, this.#pathOf(from, until), out.written(), `${this.#directory}/decisions.tmp`)
-    this.#unsaved = null
+    // The name changes with each record, so every crash would otherwise leave a temporary file.
+    const draft = `${this.#directory}/decisions.tmp`
+    const file = this.#disk.open(draft, 'create')
+    try {
+      file.write(out.written(), 0)
+      if ((yield () => file.sync()) !== true) file.syncNow()
+      // They have been saved during the pause
+      if (this.#unsaved !== unsaved) return
+      this.#disk.rename(draft, this.#pathOf(from, until))
+    } finally {
+      file.close()
+      this.#disk.remove(draft)
+    }
+    const later = { from: until + 1, until: unsaved.until, bytes: unsaved.bytes - bytes, records: recordsFrom(records, until + 1) }
+    this.#unsaved = unsaved.until === until ? null : later
+    yield* syncDirectorySteps(this.#disk, this.#directory)
   }
 
   /** The decisions from the record at `from` on. That record must not be after `applied`, the shard's last one. */
