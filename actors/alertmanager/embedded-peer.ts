@@ -14,7 +14,7 @@ import type { GossipedState } from '../../src/alerting/state-options.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricsRegistry } from '../../src/base/metrics.ts'
 import { compareText } from '../../src/model/labels.ts'
-import type { Clock, Timer } from '../../src/ports/clock.ts'
+import { untilSecond, type Clock, type Timer } from '../../src/ports/clock.ts'
 import type { Random } from '../../src/ports/random.ts'
 import type { Notices } from '../../src/alerting/storage-problems.ts'
 
@@ -122,7 +122,7 @@ export class EmbeddedPeer implements Peer {
     this.#polledMs = clock.nowMs()
     this.#polledMonotonicMs = nowMs
     this.#timer.cancel()
-    this.#timer = clock.after(pollEveryMs, () => this.#poll())
+    this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
     if (!hasStalled) alerts.endExpired()
     if (hasStalled || !this.#areRulesRunning || hive?.mayMissAlerts === true) alerts.renew()
     const mayReconnect = Math.abs(this.#polledMs - this.#reconnectedMs) >= reconnectEveryMs

@@ -5,6 +5,9 @@
 //   read the stream's offsets ──▶ create a consumer ──▶ request a batch ◀──▶ records …
 //      └─ the next record no longer exists ──▶ failed
 //
+// NATS sends heartbeats on the open request, unless the log is idle. Writers announce the end of such a pause (resumed-logs.ts), so a feed
+// whose consumer has died meanwhile notices that it lacks a record.
+//
 // A new consumer starts by reading the last delivered record again. If that offset now holds another record, NATS has lost data.
 import { AckPolicy, DeliverPolicy } from '@nats-io/jetstream'
 import { createInbox, type Msg, type Subscription } from '@nats-io/transport-node'
@@ -33,12 +36,15 @@ export type FeedOptions = Readonly<{
 
 const heartbeatMs = 2000
 const unresponsiveMsMax = 5000
+/** A log without a record for this long is idle. */
+export const idleMs = 20_000
 /** A stored record that is this late suggests a failed server, so the consumer is replaced. The time doubles with each attempt. */
 const missingMsMin = 1500
 const missingMsMost = 20_000
 const pollEveryMs = 1000
 /** A pull request expires after this time, and a new one is sent. */
 const portionMs = 30_000
+export const idleUnresponsiveMsMax = portionMs + unresponsiveMsMax
 const portionRecords = 256
 /** A batch's byte limit is the size of the largest message plus this margin. */
 const portionSpareBytes = 64 << 10
@@ -53,6 +59,12 @@ type Round = {
   /** Records that the stream has beyond those delivered. */
   behind: number
   heardMs: number
+  /** When the last record came. */
+  activeMs: number
+  /** Whether the open pull request gets no heartbeats. */
+  isIdle: boolean
+  /** The highest offset that a writer has announced. */
+  announced: number
   /** How long a stored record has been missing. */
   missingMs: number
   /** Releases this feed's permit in `link.catchingUp`, if it holds one. */
@@ -85,6 +97,11 @@ export class Feed {
     this.#options.link.unread.delete(this.#options.stream)
     this.#stop()
     this.#unsubscribe()
+  }
+
+  /** Notes that a writer has appended a record to a stream, which may be another one. */
+  noteAppend(stream: string, offset: number): void {
+    if (this.#round !== null && stream === this.#options.stream) this.#round.announced = Math.max(this.#round.announced, offset)
   }
 
   #fail(why: LogReadFailure): void {
@@ -167,6 +184,9 @@ export class Feed {
       left: 0,
       behind,
       heardMs: clock.monotonicMs(),
+      activeMs: clock.monotonicMs(),
+      isIdle: false,
+      announced: 0,
       missingMs: 0,
       release: () => {},
       timer: null,
@@ -188,9 +208,9 @@ export class Feed {
       const isLate = nowMs - dueMs > pollEveryMs
       if (isLate) round.heardMs = nowMs
       // A NATS server that lags behind its peers sends heartbeats but no records. A new consumer may be placed on another server.
-      const isMissing = round.left > 0 && this.#next === next && this.#options.end() >= next
+      const isMissing = round.left > 0 && this.#next === next && Math.max(this.#options.end(), round.announced) >= next
       round.missingMs = isMissing ? round.missingMs + (isLate ? 0 : pollEveryMs) : 0
-      const isUnresponsive = nowMs - round.heardMs >= unresponsiveMsMax
+      const isUnresponsive = nowMs - round.heardMs >= (round.isIdle ? idleUnresponsiveMsMax : unresponsiveMsMax)
       if (round.left === 0 || (!isUnresponsive && round.missingMs < this.#missingMsMax)) return this.#listen(round)
       this.#missingMsMax = Math.min(missingMsMost, this.#missingMsMax * 2)
       this.#begin()
@@ -203,7 +223,9 @@ export class Feed {
     round.release()
     round.left = 0
     if (room !== undefined) await room()
-    const batch = Math.min(portionRecords, link.portionRecordsMax)
+    round.isIdle = round.behind === 0 && link.options.clock.monotonicMs() - round.activeMs > idleMs
+    // The first record ends an idle request, so that the next one has heartbeats again.
+    const batch = round.isIdle ? 1 : Math.min(portionRecords, link.portionRecordsMax)
     if (round.behind > batch / 4) {
       const release = await link.catchingUp.take()
       if (this.#round !== round) return release()
@@ -216,7 +238,7 @@ export class Feed {
       batch,
       max_bytes: Math.min(recordMessageBytesMax, link.payloadBytesMax) + portionSpareBytes,
       expires: portionMs * 1e6,
-      idle_heartbeat: heartbeatMs * 1e6,
+      ...(!round.isIdle && { idle_heartbeat: heartbeatMs * 1e6 }),
     }
     link.connection!.publish(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${round.consumer}`, JSON.stringify(portion), {
       reply: round.subscription.getSubject(),
@@ -245,6 +267,7 @@ export class Feed {
   #take(round: Round, message: Msg): void {
     const { offset, storedAt, pending } = deliveryOf(message.reply ?? '')
     round.left--
+    round.activeMs = round.heardMs
     round.behind = pending
     // This feed has caught up. The rest of its batch may take long, and must not block other feeds that are behind.
     if (pending === 0) round.release()

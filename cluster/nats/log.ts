@@ -11,6 +11,7 @@ import type { NatsCounts } from './metrics.ts'
 import type { HiveNames } from './names.ts'
 import { isFull, refusal } from './problem.ts'
 import { encodeRecord, recordHeadBytes, recordMessageBytesMax } from './record.ts'
+import { ResumedLogs } from './resumed-logs.ts'
 import { Streams, unavailable } from './streams.ts'
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 
@@ -36,6 +37,7 @@ class NatsLog implements SharedLog {
   readonly #expected = new Set<number>()
   readonly #underWay = new Set<Promise<unknown>>()
   readonly #feeds = new Set<Feed>()
+  readonly #resumed: ResumedLogs
   #closed = false
 
   constructor(link: NatsLink, names: HiveNames, counts: NatsCounts) {
@@ -43,6 +45,9 @@ class NatsLog implements SharedLog {
     this.#counts = counts
     this.#names = names
     this.#streams = new Streams(link)
+    this.#resumed = new ResumedLogs(link, names.resumedSubject, (shard, offset) => {
+      for (const feed of this.#feeds) feed.noteAppend(names.logStream(shard), offset)
+    })
   }
 
   async learn(): Promise<void> {
@@ -96,7 +101,10 @@ class NatsLog implements SharedLog {
       return { kind: 'unavailable', why: 'no NATS server leads the stream at the moment' }
     }
     const { seq, error } = response
-    if (seq !== undefined && error === undefined) return this.#ends.acknowledged(shard, seq, heard)
+    if (seq !== undefined && error === undefined) {
+      this.#resumed.noteAppend(shard, seq)
+      return this.#ends.acknowledged(shard, seq, heard)
+    }
     const why = error?.description ?? 'the response of NATS cannot be read'
     return { kind: isFull(why) ? 'full' : 'unavailable', why: refusal(why) }
   }
@@ -266,5 +274,6 @@ class NatsLog implements SharedLog {
     await Promise.all(this.#underWay)
     for (const feed of this.#feeds) feed.cancel()
     this.#feeds.clear()
+    this.#resumed.stop()
   }
 }

@@ -2,6 +2,7 @@
 //   promhive.<hive>.log.<shard>      records of a shard, stored in the stream promhive-<hive>-log-<shard>
 //   promhive.<hive>.table            the table, stored in the stream promhive-<hive>-table
 //   promhive.<hive>.news.table       a node has changed the table
+//   promhive.<hive>.news.logs        a node has appended to logs after a pause
 //   promhive.<hive>.sent.<shard>     progress of remote write in a shard, stored in the stream promhive-<hive>-sent
 //   promhive.<hive>.full             JetStream has rejected a write of a node for lack of storage
 //   promhive.<hive>.bus.<subject>    messages between nodes
@@ -23,6 +24,7 @@ export interface HiveNames {
   logStream(shard: ShardId): string
   /** The shard in a stream's name, null for other streams. */
   shardOf(stream: string): number | null
+  readonly resumedSubject: string
   readonly tableSubject: string
   readonly tableStream: string
   /** `*` stands for all names. */
@@ -52,6 +54,7 @@ export function hiveNames(hive: string, scope = ''): HiveNames {
       const shard = stream.startsWith(`${streams}-log-`) ? stream.slice(streams.length + 5) : ''
       return /^\d+$/.test(shard) ? Number(shard) : null
     },
+    resumedSubject: `${subjects}.news.logs`,
     tableSubject: `${root}.table`,
     tableStream: `promhive-${hive}-table`,
     sentSubject: (shard) => `${subjects}.sent.${shard}`,

@@ -24,10 +24,16 @@ export function untilMark(clock: Clock, everyMs: number): number {
   return everyMs - (clock.nowMs() % everyMs)
 }
 
+/** Moves the end of a delay to the nearest whole second of the wall clock, where polls share one wake-up. Shorter delays stay. */
+export function untilSecond(clock: Clock, delayMs: number): number {
+  const nowMs = clock.nowMs()
+  return delayMs < 1000 ? delayMs : Math.round((nowMs + delayMs) / 1000) * 1000 - nowMs
+}
+
 /** Runs a task after each interval, until the returned function is called. */
 export function every(clock: Clock, intervalMs: number, task: () => void): () => void {
   const run = (): void => {
-    timer = clock.after(intervalMs, run)
+    timer = clock.after(untilSecond(clock, intervalMs), run)
     task()
   }
   let timer = clock.after(intervalMs, run)

@@ -10,7 +10,7 @@ import type { Membership } from '../../actors/membership/membership.ts'
 import { StateFile } from '../alerting/state-file.ts'
 import type { GossipedState } from '../alerting/state-options.ts'
 import type { Logger } from '../base/logger.ts'
-import type { Clock, Timer } from '../ports/clock.ts'
+import { untilSecond, type Clock, type Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { RuleRecorder, RuleStore } from '../rules/environment.ts'
 import { RuleRecords } from '../rules/records.ts'
@@ -66,6 +66,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   #startedMs = 0
   #publishedMs = -Infinity
   #sweptMs = 0
+  /** Until when some node may depend on the uptime of others, because it does not work or receive samples itself. */
+  #sharesUntilMs = -Infinity
   #refusedMs = -Infinity
   /** The downtime in which another program has worked. */
   #shortened: Downtime | undefined
@@ -168,6 +170,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   }
 
   noteReceived(): void {
+    this.#shareUptime()
     this.uptime.receivedMs = this.#deps.clock.nowMs()
   }
 
@@ -181,6 +184,7 @@ export class DurableRuleStore implements RuleStore, GossipedState {
       if (entry.kind === 'record' && this.records.merge(entry)) void this.#open().append(new Uint8Array(whole))
       if (entry.kind !== 'uptime') return
       this.uptime.merge(entry)
+      if (!entry.isWorking) this.#shareUptime()
       if (entry.isWorking && !this.#hasWrongClock) this.uptime.extend(entry.periods.at(-1)?.[1])
     })
   }
@@ -227,7 +231,17 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
   #publishUptime(): void {
     this.#publishedMs = this.#deps.clock.monotonicMs()
-    if (this.records.hasRules) void this.#publish(encodeEntry(this.uptime.entry(this.#isWorking)))
+    if (!this.records.hasRules) return
+    const bytes = encodeEntry(this.uptime.entry(this.#isWorking))
+    if (!this.#isWorking || this.#publishedMs < this.#sharesUntilMs) this.broadcast(bytes)
+    void this.#open().append(bytes)
+  }
+
+  /** While all nodes work, each has the same periods without hearing from the others. */
+  #shareUptime(): void {
+    const nowMs = this.#deps.clock.monotonicMs()
+    if (nowMs > this.#sharesUntilMs) this.#publishedMs = -Infinity
+    this.#sharesUntilMs = nowMs + 3 * uptimeEveryMs
   }
 
   #hasStalled(): boolean {
@@ -240,12 +254,13 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     const hasStalled = this.#hasStalled()
     const { wallMs, monotonicMs } = (this.#polled = { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() })
     this.#timer?.cancel()
-    this.#timer = clock.after(pollEveryMs, () => this.#poll())
+    this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
     if (this.#state === 'discovering' && (hasTargets() || monotonicMs - this.#startedMs >= discoveryMsMax)) this.#state = 'working'
     if (this.#isWorking) this.uptime.extend()
+    else this.#shareUptime()
     if (hasStalled) this.resumedMs = wallMs
     if (hasStalled && this.#peer !== null) this.#exchanging ??= this.#exchange(this.#peer)
-    this.#peer?.poll()
+    this.#peer?.poll(Infinity)
     this.records.publishAfterUpgrade()
     if (monotonicMs - this.#publishedMs >= uptimeEveryMs - pollEveryMs / 2) this.#publishUptime()
     if (monotonicMs - this.#sweptMs < sweepEveryMs) return

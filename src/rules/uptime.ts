@@ -10,7 +10,7 @@ import type { Period, UptimeEntry } from '../../protocols/bus/rule-records.ts'
 export type Downtime = Readonly<{ startMs: number; endMs: number }>
 type Clock = Readonly<{ nowMs(): number; monotonicMs(): number }>
 
-/** How often a working node stores its periods, and sends them to the others. */
+/** How often a working node stores its periods, and sends them to nodes that need them. */
 export const uptimeEveryMs = 5_000
 /** A longer time without a sign of work ends a period. */
 const pauseMsMax = uptimeEveryMs + 2_000

@@ -4,7 +4,7 @@
 import { PromhiveError } from '../../base/errors.ts'
 import { Serial } from '../../base/serial.ts'
 import type { ShardId } from '../../model/ids.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
+import { untilSecond, type Clock, type Timer } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { diskSpaceOf, type Membership } from '../../../actors/membership/membership.ts'
 import { housekeepingEveryMs, pollEveryMs } from '../../../actors/membership/timers.ts'
@@ -57,7 +57,7 @@ export class DiskRoom {
       // While a worker restarts, the last sizes stay in use.
       await this.#measure().catch(() => {})
     }
-    if (!this.#stopped) this.#timer = clock.after(pollEveryMs, () => void this.#poll())
+    if (!this.#stopped) this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => void this.#poll())
   }
 
   #measure(): Promise<void> {
@@ -75,7 +75,9 @@ export class DiskRoom {
     try {
       // Downloads count as free space, because the full size of their replicas is counted anyway.
       const incoming = `${dataDirectory}/promhive/incoming`
-      const staged = disk.list(incoming).flatMap((name) => (/^\d+$/.test(name) ? filesBelow(disk, `${incoming}/${name}`) : []))
+      const staged = (disk.exists(incoming) ? disk.list(incoming) : []).flatMap((name) =>
+        /^\d+$/.test(name) ? filesBelow(disk, `${incoming}/${name}`) : [],
+      )
       const stagedBytes = staged.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
       return { ...this.#sizes, limitBytes: limitBytes(), freeBytes: disk.space(dataDirectory).freeBytes + stagedBytes }
     } catch (thrown) {

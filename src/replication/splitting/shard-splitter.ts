@@ -12,7 +12,7 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { ShardId } from '../../model/ids.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
-import type { Clock, Timer } from '../../ports/clock.ts'
+import { untilSecond, type Clock, type Timer } from '../../ports/clock.ts'
 import { diskSpaceOf, leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import { pollEveryMs } from '../../../actors/membership/timers.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
@@ -46,7 +46,8 @@ export class ShardSplitter {
   }
 
   #later(): void {
-    if (!this.#stopped) this.#timer = this.#deps.clock.after(pollEveryMs, () => void this.#poll().finally(() => this.#later()))
+    if (!this.#stopped)
+      this.#timer = this.#deps.clock.after(untilSecond(this.#deps.clock, pollEveryMs), () => void this.#poll().finally(() => this.#later()))
   }
 
   /** A status message for users on the progress of the splits; [] if the hive has all its shards. */

@@ -171,7 +171,7 @@ describe('uptime', () => {
     void store.whenCurrent()
     await clock.advance(1_500)
     void store.whenCurrent()
-    expect([periodsOf(store), clock.pending]).toEqual([[[2.5, 3.5]], 1])
+    expect([periodsOf(store), clock.pending]).toEqual([[[2.5, 4]], 1])
   })
 
   it('begins after 30 s if a discovery does not report', async () => {

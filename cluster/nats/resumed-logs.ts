@@ -1,0 +1,43 @@
+// Announces this node's appends to logs that may have been idle, because their readers get no heartbeats from NATS (feed.ts). It keeps
+// doing so until those readers would notice a dead consumer by themselves.
+import type { Offset, ShardId } from '../../src/model/ids.ts'
+import { idleMs, idleUnresponsiveMsMax } from './feed.ts'
+import type { NatsLink } from './link.ts'
+
+/** Appends of this time share a message. */
+const collectMs = 500
+
+export class ResumedLogs {
+  readonly stop: () => void
+  readonly #link: NatsLink
+  readonly #subject: string
+  /** By shard: this node's last append, and its first one after a pause. */
+  readonly #times: { lastMs: number; resumedMs: number }[] = []
+  readonly #unsent = new Map<ShardId, Offset>()
+
+  /** @param onAppend gets the announcements of all nodes. */
+  constructor(link: NatsLink, subject: string, onAppend: (shard: ShardId, offset: Offset) => void) {
+    this.#link = link
+    this.#subject = subject
+    this.stop = link.subscribe(subject, (message) => {
+      for (const [, shard, offset] of message.string().matchAll(/\b(\d+),(\d+)/g)) onAppend(Number(shard), Number(offset))
+    })
+  }
+
+  noteAppend(shard: ShardId, offset: Offset): void {
+    const { clock } = this.#link.options
+    const nowMs = clock.monotonicMs()
+    const times = (this.#times[shard] ??= { lastMs: nowMs, resumedMs: nowMs })
+    // Readers measure the same pause a little differently
+    if (nowMs - times.lastMs > 0.8 * idleMs) times.resumedMs = nowMs
+    times.lastMs = nowMs
+    if (nowMs - times.resumedMs > idleUnresponsiveMsMax) return
+    if (this.#unsent.size === 0) clock.after(collectMs, () => this.#send())
+    this.#unsent.set(shard, offset)
+  }
+
+  #send(): void {
+    if (this.#link.connected) this.#link.connection!.publish(this.#subject, [...this.#unsent].join(' '))
+    this.#unsent.clear()
+  }
+}
