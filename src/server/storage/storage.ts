@@ -378,6 +378,7 @@ function newAppender(
     sequenceFrom: options.sequenceFrom ?? 0,
     publisher,
     lingerMs: hive === undefined ? lingerMs : hiveLingerMs,
+    sharesRecords: hive !== undefined,
     appliedWaitMs: hive === undefined ? appliedWaitMs : hiveAppliedWaitMs,
     outstandingBytesMax,
     receivedBytesMax: Math.min(outstandingBytesMax, options.memory?.scrapeBytes ?? Infinity),

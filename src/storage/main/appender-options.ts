@@ -18,6 +18,8 @@ export type AppenderOptions = Readonly<{
   sequenceFrom?: number
   /** How long the append of a scrape may linger, that is, wait for other appends to share its record. */
   lingerMs: number
+  /** Whether concurrent write requests wait for each other (group-commit.ts). */
+  sharesRecords?: boolean
   /** How long an append waits for the shard's ack once its record is durable. */
   appliedWaitMs: number
   /** Appends are rejected while records that are not yet applied take more bytes than this. */

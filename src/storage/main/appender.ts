@@ -15,6 +15,7 @@ import { origin } from '../../model/senders/sample-origin.ts'
 import { hiveShardsMax, shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
 import { AckTracker } from './ack-tracker.ts'
 import type { AppenderOptions, RecordLog } from './appender-options.ts'
+import { GroupCommit } from './group-commit.ts'
 import { HistogramOrder } from '../../../protocols/bus/histogram-order.ts'
 import type { OpenSeries } from './open-series.ts'
 import { PendingAppend } from './pending-append.ts'
@@ -37,6 +38,8 @@ export class LogAppender implements Appender {
   readonly #options: AppenderOptions
   readonly #sender: RecordSender
   readonly #acks: AckTracker
+  /** Null on a lone node, whose log shares its syncs by itself. */
+  readonly #group: GroupCommit | null
   /** By handle: the lowest bits of the series' placement hash. */
   #hashes = new Uint16Array(0)
   /** By these bits: the outbox of the shard that has the series now. */
@@ -69,6 +72,7 @@ export class LogAppender implements Appender {
     this.limits = new WriterLimits(options.clock, this.#shardBits)
     this.#acks = new AckTracker(options, this.limits, () => this.outOfOrderWindowMs)
     this.#sender = new RecordSender(options, this.limits, this.#acks, () => this.outOfOrderWindowMs)
+    this.#group = options.sharesRecords === true ? new GroupCommit(options.clock, () => this.#sender.sendReceived()) : null
     this.#route()
     while (this.shards < options.shards) this.split()
   }
@@ -165,7 +169,11 @@ export class LogAppender implements Appender {
       openBytes: (labels) => this.openBytes(labels, false),
       isRefused: (handle) => this.isRefused(handle),
       release: (handle) => this.release(handle),
-      append: (batch) => this.#append(batch, false, this.#options.receivedBytesMax),
+      append: (batch) => {
+        // A transaction is a large request, which fills its records alone
+        const group = batch.transaction === undefined ? this.#group : null
+        return this.#append(batch, false, this.#options.receivedBytesMax, group)
+      },
     }
   }
 
@@ -228,7 +236,12 @@ export class LogAppender implements Appender {
     for (const { shard } of this.#sender.outboxes) this.replaced(shard, Infinity)
   }
 
-  #append(batch: SampleBatch, linger: boolean, bytesMax = this.#options.outstandingBytesMax): Promise<AppendResult> {
+  #append(
+    batch: SampleBatch,
+    linger: boolean,
+    bytesMax = this.#options.outstandingBytesMax,
+    group: GroupCommit | null = null,
+  ): Promise<AppendResult> {
     if (this.#fenced !== null) return Promise.reject(this.#fenced)
     const { refusal } = this.#options
     const outstandingBytes = this.#sender.bytes + this.#acks.bytes
@@ -238,8 +251,9 @@ export class LogAppender implements Appender {
       this.appendsRefused++
       return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot append ${batch.length} samples: ${why}`))
     }
-    return new Promise((resolve, reject) => {
+    const appending = new Promise<AppendResult>((resolve, reject) => {
       const pending = this.#pending(resolve, reject, linger)
+      if (group !== null) pending.isUrgent = false
       pending.lateMs = batch.lateMs ?? 0
       if (batch.origin !== undefined) pending.origin = batch.origin
       pending.transaction = batch.transaction?.join() ?? null
@@ -248,6 +262,7 @@ export class LogAppender implements Appender {
       pending.settle()
       this.#sender.schedule(linger)
     })
+    return group?.add(appending) ?? appending
   }
 
   #split(batch: SampleBatch, pending: PendingAppend): void {
@@ -358,7 +373,7 @@ export class LogAppender implements Appender {
 }
 
 /** Owns the start zeros among the samples of an append. Nobody waits for its result, because a sample follows each zero. */
-function syntheticAppend({ lingers }: PendingAppend): PendingAppend {
+function syntheticAppend({ lingers, isUrgent }: PendingAppend): PendingAppend {
   const ignore = (): void => {}
-  return Object.assign(new PendingAppend(ignore, ignore, lingers, ignore), { origin: origin.synthetic, sealed: true })
+  return Object.assign(new PendingAppend(ignore, ignore, lingers, ignore), { origin: origin.synthetic, sealed: true, isUrgent })
 }

@@ -33,6 +33,8 @@ export class PendingAppend {
   readonly reject: (thrown: unknown) => void
   /** Whether its samples may wait briefly to share a record with other appends. */
   readonly lingers: boolean
+  /** Whether its records are sent at once. Otherwise it lingers, or is part of a group commit. */
+  isUrgent: boolean
   readonly #settled: (append: PendingAppend) => void
   constructor(
     resolve: (result: AppendResult) => void,
@@ -43,6 +45,7 @@ export class PendingAppend {
     this.resolve = resolve
     this.reject = reject
     this.lingers = lingers
+    this.isUrgent = !lingers
     this.#settled = settled
   }
   refuse(reason: number, isHistogram: boolean, why: () => Refusal): void {

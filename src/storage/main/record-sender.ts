@@ -133,10 +133,16 @@ export class RecordSender {
     this.#isFlushing = true
     queueMicrotask(() => {
       this.#isFlushing = false
-      // A due record takes along its shard's part of the lingering scrapes, so their other parts must not stay behind
-      if (this.#outboxes.some(({ isDue, parts }) => isDue && parts.some(({ owner }) => owner.lingers))) this.#flushAll()
+      // A due record takes along its shard's part of the waiting appends, so their other parts must not stay behind
+      if (this.#outboxes.some(({ isDue, parts }) => isDue && parts.some(({ owner }) => !owner.isUrgent))) this.#flushAll()
       else this.#flush()
     })
+  }
+
+  /** Sends the records that have samples of appends which do not linger. */
+  sendReceived(): void {
+    for (const outbox of this.#outboxes) outbox.isDue ||= outbox.parts.some(({ owner }) => !owner.lingers)
+    this.schedule(false)
   }
 
   #flushAll(): void {

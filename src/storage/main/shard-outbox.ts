@@ -151,7 +151,7 @@ export function beginPart(outbox: ShardOutbox, owner: PendingAppend): void {
   endPart(outbox)
   outbox.parts.push({ owner, from: outbox.builder.length, to: -1, histogramFrom: outbox.histograms, histogramTo: -1 })
   outbox.builder.setOrigin(owner.origin)
-  if (!owner.lingers) outbox.isDue = true
+  if (owner.isUrgent) outbox.isDue = true
   outbox.lateMs = Math.max(outbox.lateMs, owner.lateMs)
   owner.parts++
 }
