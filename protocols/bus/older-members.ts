@@ -17,7 +17,8 @@ export const recordFormats = {
   writtenMetadata: 3,
   ruleRecords: 4,
   incidents: 4,
-  newest: 4,
+  shardIsolation: 5,
+  newest: 5,
 } as const
 
 function membersWithout({ nodes }: ClusterTable, format: number): ClusterNode[] {

@@ -7,6 +7,7 @@ import type { StatePart } from '../alertmanager/cluster.ts'
 import { msgpackCodec } from '../msgpack.ts'
 import type { Loss, RepairRequest, TimeSpan } from './repair-messages.ts'
 import type { VerificationAction } from '../http/verification-responses.ts'
+import type { HiddenAppends } from './append-report.ts'
 import type { BatchDeletion, DeletionRequest } from './batch-parts.ts'
 
 /** Relative to the node's route prefix. */
@@ -37,6 +38,8 @@ export type OperationRequest = Omit<ReadOptions, 'isLastAttempt'> &
   Readonly<{
     kind: 'ask'
     operation: string
+    /** The isolation of `question`, with a sequence for each of `shards` only. Releases up to 0.5 do not know it. */
+    shardIsolation?: readonly HiddenAppends[]
     question: unknown
     /** The name of `isLastAttempt` on the wire. */
     isPatient: boolean

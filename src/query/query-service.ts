@@ -451,8 +451,16 @@ export class QueryService {
   async #evaluate<T>({ scope, ...request }: QueryRequest, signal: Reservation, origin: QueryOrigin | null): Promise<T> {
     const queryable = withScope(withUnsynced(this.queryable, origin?.unsynced ?? []), scope)
     const direct = queryable.direct()
-    const response = await direct?.query({ ...request, ...(await this.#options.isolation?.()) }, new Read(signal))
-    return response ? (this.#withStream(response, 0, signal) as T) : this.#inStages<T>(queryable, request, signal, origin?.span ?? null)
+    const isolate = async (): Promise<Visibility> =>
+      this.#options.isolation?.(signal.rank.priority === priorities.rule ? request.startMs : undefined) ?? { isolation: [] }
+    const read = new Read(signal, origin?.span ?? null)
+    if (direct === null) return this.#inStages<T>(queryable, request, signal, read, isolate)
+    const visibility = await isolate()
+    read.index = visibility.index
+    const response = await direct.query({ ...request, isolation: visibility.isolation }, read)
+    return response
+      ? (this.#withStream(response, 0, signal) as T)
+      : this.#inStages<T>(queryable, request, signal, read, async () => visibility)
   }
 
   /** If the worker has written only the first piece of a response, replaces its data by a stream of all pieces. */
@@ -461,12 +469,17 @@ export class QueryService {
     return { ...response, data: [], rest: responseStream(this.#options.workers, worker, response.data, reservation) }
   }
 
-  async #inStages<T>(queryable: Queryable, request: QueryRequest, signal: Reservation, span: Span | null): Promise<T> {
+  async #inStages<T>(
+    queryable: Queryable,
+    request: QueryRequest,
+    signal: Reservation,
+    read: Read,
+    isolate: () => Promise<Visibility>,
+  ): Promise<T> {
     const { workers } = this.#options
-    const read = new Read(signal, span)
     const coordinator = this.#turn++ % workers.count
     const pushdownFromMs = await queryable.pushdownFromMs(request)
-    const isolating = this.#options.isolation?.(signal.rank.priority === priorities.rule ? request.startMs : undefined)
+    const isolating = isolate()
     let stage = await workers.request(coordinator, operations.queryStart, { ...request, pushdownFromMs }, signal)
     let id: number | null = null
     let canBatch = true
@@ -474,7 +487,7 @@ export class QueryService {
       while (stage.kind === 'leaves') {
         id = stage.id
         const { samplesMax, seriesMax, samplesReadMax, timeoutMs } = request
-        const { isolation = [], index } = (await isolating) ?? {}
+        const { isolation, index } = await isolating
         read.index = index
         const limits = { samplesMax, seriesMax, samplesReadMax, timeoutMs }
         const leaves = { leaves: stage.leaves, starts: stage.starts, isolation, mayEncode: request.form === 'vector', request: limits }

@@ -7,10 +7,9 @@ import type { Leaf } from '../promql/engine.ts'
 import { Gaps } from '../storage/shared/gaps.ts'
 import { operations, type Operation, type SeriesHolders } from '../storage/shared/operations.ts'
 import type { QueryRequest } from '../storage/shared/query-protocol.ts'
-import type { DirectReads, Queryable, Read } from './queryable.ts'
+import type { Queryable, Read } from './queryable.ts'
 import type { StorageWorkers } from '../storage/main/workers.ts'
-import { unlessLosses } from '../storage/shared/losses.ts'
-import { LabelLists } from './label-lists.ts'
+import { loneReads, replicaReads } from './direct-reads.ts'
 
 export function shardsQueryable({ workers, holders }: Readonly<{ workers: StorageWorkers; holders: SeriesHolders }>): Queryable {
   const requestAll = async <Q, A>(operation: Operation<Q, A>, request: Q, gaps: Gaps, read: Read): Promise<A[]> => {
@@ -20,18 +19,14 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
   }
   const stored = <Q extends Readonly<{ startMs: number }>, A>(operation: Operation<Q, A>, request: Q, read: Read): Promise<A[]> =>
     requestAll(operation, request, new Gaps(request), read)
-  const lists = new LabelLists(workers)
-  const direct: DirectReads = {
-    query: (query, { signal }) => unlessLosses(workers.requestOnly(operations.query, query, signal)),
-    list: (request, { signal }) => unlessLosses(lists.request(request, signal)),
-  }
+  const direct = holders === workers ? loneReads(workers) : replicaReads(workers, holders)
   return {
     latest: (request, read) => stored(operations.latest, request, read),
     lastFloats: (request, read) => stored(operations.lastFloats, request, read),
     samples: (request, read) => stored(operations.samples, request, read),
     chunks: (request, read) => stored(operations.chunks, request, read),
     exemplars: (request, read) => stored(operations.exemplars, request, read),
-    direct: () => (holders === workers && workers.count === 1 ? direct : null),
+    direct: () => (workers.count === 1 && (holders === workers || holders.holdsAll?.() === true) ? direct : null),
     isLocal: () => holders === workers,
     pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
     async leaves(stage, query, read) {

@@ -148,16 +148,18 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     *query(request, context) {
       const vectors: VectorResponse[] = []
       const view = head.views.open(recent.capsOf(request.isolation))
+      const hints = state.hinted.openParts(context.shards, request.isolation)
       try {
         for (const one of requestsOf(request)) {
           const query = begin(one, context, view)
-          const response = yield* serve([query], wholeSteps(query, view))
+          const response = yield* serve([query], wholeSteps(query, view, hints.parts))
           if (request.batch === undefined) return response
           vectors.push(response.body as VectorResponse)
           if (query.budget.takePause()) yield
         }
         return { body: { vectors } }
       } finally {
+        hints.close()
         view.close()
       }
     },
@@ -222,9 +224,9 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
   }
 
   /** Evaluates a query whose series are all in this worker. */
-  function* wholeSteps(query: Coordinated, view: ReadView): Steps<WorkerResponse<FinalResponse>> {
+  function* wholeSteps(query: Coordinated, view: ReadView, hints: readonly SeriesPart[]): Steps<WorkerResponse<FinalResponse>> {
     const { request, planned, budget, timing, context } = query
-    const source = storedSeries(state, { view, shards: context.shards })
+    const source = storedSeries(state, { view, shards: context.shards, hints })
     for (const { leaf } of planned.leaves) queried.queried(leaf.matchers)
     if (request.form === 'cost') {
       const { evaluation } = query

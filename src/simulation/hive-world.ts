@@ -68,6 +68,8 @@ type Place<T> = {
 
 export type HiveWorldOptions = Readonly<{
   shards: number
+  /** Default: 2. */
+  replicas?: number
   chunkRangeMs: number
   /** By the name of the node. Default: no zones. */
   zones?: Readonly<Record<string, string | null>>
@@ -399,7 +401,7 @@ export class HiveWorld {
         setDataAside: null,
         address: `http://${name}:80`,
         shards,
-        copies: 2,
+        copies: this.#options.replicas ?? 2,
         headBytes: this.#options.storage?.memory?.headBytes ?? Infinity,
         workSlots: 64,
       },

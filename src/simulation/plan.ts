@@ -25,6 +25,8 @@ export type HivePlan = Readonly<{
   countersNear?: number
   /** The nodes that start the hive. Default: a, b and c. */
   nodes?: readonly string[]
+  /** Default: 2. */
+  replicas?: number
   /** Default: alerts. */
   work?: Work
   /** Whether each node has an Alertmanager of its own, in place of two separate ones. */
@@ -57,13 +59,20 @@ const splitShare = 0.3
 const slowSeed = 0x5107 * 2 ** 32
 const slowShare = 0.1
 const embeddedEvery = 5
+/** In these seeds, each of three nodes has all shards, and so evaluates queries alone. */
+const threeReplicasEvery = 6
 
 /** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
   const usual = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
   const base = seededRng(seed + slowSeed).chance(slowShare) ? withSlowPart(usual) : usual
-  const plan = { ...withMaintenance(seededRng(seed + splitSeed).chance(splitShare) ? withSplit(base) : base), ...countersOf(seed) }
+  const replicas = seed % threeReplicasEvery === 0 ? 3 : 2
+  const plan = {
+    replicas,
+    ...withMaintenance(seededRng(seed + splitSeed).chance(splitShare) ? withSplit(base) : base),
+    ...countersOf(seed),
+  }
   const sized = seededRng(seed + sizesSeed).chance(sizesShare) ? { ...plan, sizes: sizesOf(seed) } : plan
   return seed % embeddedEvery === 0 ? withEmbeddedAlertmanagers(sized) : sized
 }

@@ -3,6 +3,7 @@
 //
 //   ROWS    comma-separated: itself, 5 machines, 80 machines, 400 machines, hive (all)
 //   CORES   the numbers of cores that Promhive is made to see (2,8,64). A hive has the second, and is compared with that lone node
+//   HIVES   their sizes as NODES/REPLICAS/SHARDS, comma-separated (3/2/16,3/3/1)
 //   OTHERS  more programs that take Promhive's flags, such as an earlier release: NAME=LAUNCHER, comma-separated
 //   WARM_UP, MEASURED  in seconds (270, 300)          ALERTMANAGER  the program that runs beside Prometheus
 import { existsSync, writeFileSync } from 'node:fs'
@@ -19,6 +20,7 @@ import { cpuOf, mebibytesOf } from '../support/usage.ts'
 
 const { BENCH, CORES = '2,8,64', WARM_UP = 270, MEASURED = 300, ALERTMANAGER = 'prometheus-alertmanager' } = process.env
 const rows = process.env['ROWS']?.split(',') ?? [...Object.keys(installations), 'hive']
+const hives = (process.env['HIVES'] ?? '3/2/16,3/3/1').split(',').map((size) => size.split('/').map(Number))
 const [own, ...peers] = comparedServers
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0)
 const localAddress = async () => `127.0.0.1:${await freePort()}`
@@ -63,13 +65,13 @@ async function startServer({ name, command: [file, ...args], isVictoria, isOwn, 
   return { url: `http://${address}`, pids: processes.map(({ pid }) => pid) }
 }
 
-async function startHive(configOf) {
+async function startHive(configOf, [nodes, replicas, shards]) {
   const nats = await startNats()
   onTestFinished(() => nats.close())
   const program = withCores('promhive', own.command, usualCores)
   const servers = []
-  for (const name of ['a', 'b', 'c'])
-    servers.push(await startServer(program, configOf, [`--cluster.nats=${nats.url}`, `--cluster.name=${name}`]))
+  const flags = [`--cluster.nats=${nats.url}`, `--cluster.replicas=${replicas}`, `--cluster.shards=${shards}`]
+  while (servers.length < nodes) servers.push(await startServer(program, configOf, [...flags, `--cluster.name=n${servers.length}`]))
   await until(
     'the hive has settled',
     async () => (await (await fetch(`${servers[0].url}/api/v1/cluster`)).json()).data.settled,
@@ -77,7 +79,7 @@ async function startHive(configOf) {
     500,
   )
   const pids = [...servers.flatMap((server) => server.pids), ...nats.pids()]
-  return { row: 'hive', name: 'three nodes and NATS', servers, pids, isOwn: true }
+  return { row: 'hive', name: `${nodes} nodes, ${replicas} replicas, ${shards} shards`, servers, pids, isOwn: true }
 }
 
 async function startSystems() {
@@ -87,7 +89,7 @@ async function startSystems() {
     const hasHive = row === '80 machines' && rows.includes('hive')
     if (!rows.includes(row) && !hasHive) continue
     const configOf = await prepare(machines)
-    if (hasHive) systems.push(await startHive(configOf))
+    for (const size of hasHive ? hives : []) systems.push(await startHive(configOf, size))
     for (const program of [...peers, ...ownPrograms, ...otherPrograms]) {
       const server = await startServer(program, configOf)
       if (server !== null) systems.push({ ...program, row, servers: [server], pids: server.pids })

@@ -9,8 +9,8 @@ import { HiveWorld } from '../../src/simulation/hive-world.ts'
 const seed = Number(process.env.SEED ?? 1)
 const series = 12
 
-async function scrapingHive() {
-  const world = new HiveWorld(seededRng(seed), { shards: 4, chunkRangeMs: 7_200_000, work: 'writes' })
+async function scrapingHive(replicas = 2) {
+  const world = new HiveWorld(seededRng(seed), { shards: 4, replicas, chunkRangeMs: 7_200_000, work: 'writes' })
   onTestFinished(() => world.end())
   calm(world)
   for (const name of ['a', 'b', 'c']) {
@@ -42,7 +42,7 @@ async function evaluate(world, name, query) {
 const natsDown = (world, isOn) => world.nats.setDown(isOn)
 const distant = (ms) => (world, isOn) => (world.machine('c').distanceMs = isOn ? ms : 0)
 
-it.each([
+const cases = [
   ['nothing happens', []],
   ['NATS is down', [natsDown]],
   ['a node is cut off from NATS', [(world, isOn) => world.nats.cut('b', isOn)]],
@@ -50,8 +50,10 @@ it.each([
   ['messages are late', [(world, isOn) => (world.nats.busFaults.delayMs = [1, isOn ? 700 : 5])]],
   ['a node is far away', [distant(400)]],
   ['NATS is down, and hints arrive late', [natsDown, distant(900)]],
-])('rules see whole scrapes while %s', { timeout: 120_000 }, async (_, events) => {
-  const world = await scrapingHive()
+].flatMap((row) => [2, 3].map((replicas) => [replicas, ...row]))
+
+it.each(cases)('with %i replicas, rules see whole scrapes while %s', { timeout: 120_000 }, async (replicas, _, events) => {
+  const world = await scrapingHive(replicas)
   const rng = seededRng(seed)
   const pending = []
   for (const isOn of [true, false]) {

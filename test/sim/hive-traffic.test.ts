@@ -10,6 +10,7 @@ import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { honest } from '../../src/simulation/mistakes.ts'
 import { root } from '../support/server.ts'
 import { channels } from '../../protocols/bus/control.ts'
+import { decodePeerRequest, encodePeerMessage } from '../../protocols/bus/peer-message.ts'
 
 const { NODES } = process.env
 const folder = `${root}/charts/promhive/rules`
@@ -86,3 +87,81 @@ it.each([[200, 1], [100, 5]])('a peer with %i ms of delay gets %i of five querie
   for (let i = 0; i < 5; i++) await query()
   expect([asked.length, asked.filter((url) => url === asked[0]).length]).toEqual([5, wanted])
 }) // prettier-ignore
+
+/** A hive without scrapes and rules. `sent` collects the requests to peers, the reports of unfinished appends, and the records. */
+async function quietHive(count, shards, replicas = 2) {
+  const sent = { peers: [], reports: [], records: [] }
+  const connection = ({ bus, log, ...rest }) => ({
+    ...rest,
+    log: { ...log, append: (...given) => (sent.records.push(given), log.append(...given)) },
+    bus: {
+      ...bus,
+      request: (...given) => bus.request(...given).then((reply) => (/appends/.test(given[0]) && sent.reports.push(reply), reply)),
+    },
+  })
+  const mistake = { ...honest, connection, http: watched(({ body }) => sent.peers.push(decodePeerRequest(Buffer.from(body)))) }
+  const world = await hiveOf(count, shards, { work: 'writes', replicas, mistake })
+  const clear = () => Object.values(sent).forEach((list) => list.splice(0))
+  const write = (node, name, value) => {
+    const appender = node.storage.appender.receiving()
+    const handles = Uint32Array.from({ length: 40 }, (_, i) => appender.open(['__name__', name, 'i', `${i}`]))
+    return appender.append({
+      length: 40,
+      handles,
+      values: new Float64Array(40).fill(value),
+      times: null,
+      timeMs: Math.floor(world.clock.nowMs()),
+    })
+  }
+  const query = async (node, text) =>
+    (await world.run(node.roles.queries.ruleQuery(text, Math.ceil(world.clock.nowMs()), new Cancel(), { httpRequest: {} }))).values[0]
+  return { world, sent, clear, write, query, reads: () => sent.peers.filter(({ kind }) => kind === 'ask') }
+}
+
+it.each((NODES ?? '3').split(',').map(Number))('a query on %i nodes sends each sequence once', { timeout: 900_000 }, async (count) => {
+  const shards = count > 16 ? 256 : 16
+  const { world, sent, clear, write, query, reads } = await quietHive(count, shards)
+  await world.run(write(world.nodes[1], 'x', 1))
+  clear()
+  expect(await query(world.nodes[0], 'sum(x)')).toBe(40)
+  const lists = reads().flatMap(({ shardIsolation }) => shardIsolation)
+  const size = (list) => `${list.length} (${encodePeerMessage(list).length} bytes)`
+  if (NODES)
+    console.log(`${count} nodes, ${shards} shards: reports ${size(sent.reports)}, reads ${size(reads())}, their lists ${size(lists)}`)
+  expect(reads().length).toBeGreaterThan(1)
+  expect(lists.flatMap(({ sequences }) => sequences).length).toBeLessThan(count * shards)
+})
+
+it.each([
+  [2, 4],
+  [3, 1],
+])('%i nodes with all %i shards read alone, and see each acknowledged write', { timeout: 60_000 }, async (count, shards) => {
+  const { world, clear, write, query, reads } = await quietHive(count, shards, count)
+  // A new leader first has to look up the ends of its logs
+  await query(world.nodes[0], 'x')
+  clear()
+  for (let turn = 0; turn < 18; turn++) {
+    await world.run(write(world.nodes[turn % count], 'x', turn))
+    expect(await query(world.nodes[Math.floor(turn / count) % count], 'sum(x)')).toBe(40 * turn)
+  }
+  expect(reads()).toEqual([])
+
+  // Its own replicas now miss a write
+  world.nats.cut(world.names[1], true)
+  await world.clock.advance(8_000)
+  await world.run(write(world.nodes[0], 'x', 100))
+  expect(await query(world.nodes[1], 'sum(x)')).toBe(4_000)
+})
+
+it('concurrent writes share their records', { timeout: 60_000 }, async () => {
+  const { world, sent, clear, write, query } = await quietHive(3, 4)
+  clear()
+  const sender = async (_, i) => {
+    await world.clock.sleep(i)
+    for (let turn = 1; turn <= 10; turn++) await write(world.nodes[0], `x${i}`, turn).then(() => world.clock.sleep(i))
+  }
+  await world.run(Promise.all(Array.from({ length: 16 }, sender)))
+  expect(await query(world.nodes[1], 'sum({i!=""})')).toBe(16 * 40 * 10)
+  // Without the group commit, each shard gets 43
+  expect(sent.records.length / 4).toBeLessThan(38)
+})

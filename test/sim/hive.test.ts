@@ -23,6 +23,13 @@ it('keeps its promises whatever goes wrong', { timeout }, async () => {
   expect(written).toBeGreaterThan(seeds * 60)
 })
 
+it('keeps them while each node has all shards', { timeout }, async () => {
+  for (let seed = first; seed < first + seeds; seed++) {
+    const { broken } = await liveHive({ ...planOf(seed), replicas: 3 })
+    expect(broken.map(({ promise }) => `${seed}: ${promise}`)).toEqual([])
+  }
+})
+
 it('sends all that it stores', { timeout }, async () => {
   const count = isLong || process.env['RUNS'] !== undefined ? seeds : 1
   for (let seed = first; seed < first + count; seed++) {

@@ -24,7 +24,8 @@ import type { LogAppender } from '../../storage/main/appender.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { addHints } from '../spooling/hint-sender.ts'
 import { transferredFiles } from '../replicas/replica-fetcher.ts'
-import type { OwnReplicas } from '../reading/hive-holders.ts'
+import type { OwnReplicas } from '../reading/replica-responder.ts'
+import { questionOf } from '../reading/shard-isolation.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
 import { copiedBytes } from '../../base/query-memory/estimate.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
@@ -171,7 +172,7 @@ export class PeerResponder {
     }
     const options = { ...request, isLastAttempt: request.isPatient }
     return workers.queryMemory.run(demand, async (reservation) => {
-      const responses = await reservation.handOver(() => own.request(operation, request.question, options, reservation))
+      const responses = await reservation.handOver(() => own.request(operation, questionOf(request), options, reservation))
       // Reserve three times the size: for the responses, for their encoded message, and for the buffers that the encoder outgrows.
       const bytes = copiedBytes(responses)
       reservation.reserve(3 * bytes)

@@ -16,39 +16,25 @@ import type { Clock } from '../../ports/clock.ts'
 import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
 import { decodeTable, totalOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
-import type { PeerView, ReadOptions, SpooledId } from '../../../protocols/bus/peer-message.ts'
+import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
-import { operations, type Operation, type SeriesHolders } from '../../storage/shared/operations.ts'
+import { operations, type LocalRead, type Operation, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import type { Peers } from '../peers/peers.ts'
 import { absentPeerMs, longDeadlineMs, partitionedMs, settledMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
-import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
 import { QueryLosses } from '../repair/query-losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { HiddenAppends, ShardProgress } from '../../../protocols/bus/append-report.ts'
 import { operationRequest } from '../peers/operation-request.ts'
-import type { ReadIndex } from '../../storage/shared/isolation.ts'
+import type { ReadIndex, Visibility } from '../../storage/shared/isolation.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
 import { ReplicaChoice } from './replica-choice.ts'
+import type { OwnReplicas } from './replica-responder.ts'
+import { narrowIsolation } from './shard-isolation.ts'
+import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { assert } from '../../base/assert.ts'
-
-/** This node's own replicas, and its knowledge of the logs. */
-export interface OwnReplicas {
-  /** Runs a storage operation on the local replicas of `about.shards`. Throws UNAVAILABLE if one of them cannot respond. */
-  request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]>
-  /** Offset of the last record this node has written to a shard. */
-  written(shard: ShardId): Offset
-  progress(): ShardProgress | null
-  /** How long JetStream has not responded or has accepted no records. */
-  readonly quietMs: number
-  /** Requests the end of a log to check whether NATS responds. Never rejects. */
-  probe(): Promise<void>
-  /** Returns the shards whose local replica has not received one of these spooled records. */
-  lacks(spooled: readonly SpooledId[]): Promise<number[]>
-  /** This node's view of some shards, with its table if that is newer than `revision`. */
-  view(shards: readonly ShardId[], revision: number): Promise<PeerView>
-}
 
 /** The delay before the poll for the last attempt. Most broken connections are restored within this time. */
 const againMs = 250
@@ -155,6 +141,33 @@ export class HiveHolders implements SeriesHolders {
 
   appendsOf(node: NodeId, timeoutMs: number): Promise<HiddenAppends> {
     return this.#peers.request(node, { kind: 'appends' }, timeoutMs)
+  }
+
+  holdsAll(): boolean {
+    const { table, number } = this.#membership
+    return table.rows.every(({ ready }) => ready.includes(number)) && this.#membership.slowPartOf(number) === undefined
+  }
+
+  async prepareLocal({ isolation, index }: Visibility): Promise<LocalRead | null> {
+    const membership = this.#membership
+    if (index === undefined) return null
+    if (this.#own.quietMs > partitionedMs) await this.#probe()
+    const shards = [...membership.table.rows.keys()]
+    const isWhole = (): boolean => membership.fence === null && shards.every((shard) => owedUntilMs(membership, shard) === -Infinity)
+    if (!this.#mayReadFollowers || this.#isSplitting || !this.#isValid(index, shards) || !isWhole()) return null
+    const about = { shards, total: totalOf(membership.table), offsets: index.offsets, isIndexed: true }
+    try {
+      const read = await this.#own.prepare({ ...about, isLookedUp: false, isLastAttempt: false }, isolation)
+      const verify = async (): Promise<void> => {
+        await read.verify()
+        if (!isWhole()) throw new PromhiveError('UNAVAILABLE', 'other nodes may have samples that this one lacks')
+      }
+      return { shards, verify }
+    } catch (thrown) {
+      if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
+      this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
+      return null
+    }
   }
 
   /**
@@ -379,7 +392,9 @@ export class HiveHolders implements SeriesHolders {
       ...(accepted !== undefined && { accepted }),
     }
     if (node === this.#membership.number) return this.#own.request(operation, request, about, signal)
-    return this.#peers.request(node, operationRequest(operation, request, about), longDeadlineMs, signal)
+    const whole = operationRequest(operation, request, about)
+    const mayNarrow = allRead(this.#membership.table, recordFormats.shardIsolation)
+    return this.#peers.request(node, mayNarrow ? narrowIsolation(whole) : whole, longDeadlineMs, signal)
   }
 
   /** Polls all reachable nodes and merges their views, because this node may have missed table changes and new records. */
@@ -478,10 +493,7 @@ export class HiveHolders implements SeriesHolders {
     const shares = new Map<number, Share>()
     const without: number[] = []
     const hasChoice = view === null && failures.size === 0 && this.#mayReadFollowers
-    const isIndexed =
-      hasChoice &&
-      index?.revision === membership.table.revision &&
-      shards.every((shard) => this.#isLeader(shard, index.leaders[shard] ?? -1))
+    const isIndexed = hasChoice && this.#isValid(index, shards)
     const defaults = new Map<ShardId, NodeId>()
     const candidates = new Map<ShardId, readonly NodeId[]>()
     for (const shard of shards) {
@@ -516,6 +528,11 @@ export class HiveHolders implements SeriesHolders {
       else share.isLookedUp = true
     }
     return { shares: [...shares.values()], without }
+  }
+
+  /** Whether the nodes that vouch for a read index certainly lead these shards. */
+  #isValid(index: ReadIndex | undefined, shards: readonly ShardId[]): boolean {
+    return index?.revision === this.#membership.table.revision && shards.every((shard) => this.#isLeader(shard, index.leaders[shard] ?? -1))
   }
 
   #unreadable(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {

@@ -3,8 +3,6 @@
 // the log, which it fetches from NATS. If the replica cannot catch up, the responder throws UNAVAILABLE, and the caller (hive-holders.ts)
 // tries another replica. When all replicas have failed, the caller makes a last attempt (`isLastAttempt`), which waits longer and is served
 // even without NATS.
-//
-// The public methods are described at `OwnReplicas` in hive-holders.ts.
 import { encodeTable, firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerView, ReadOptions, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../base/cancel.ts'
@@ -13,10 +11,9 @@ import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { SharedLog } from '../../../cluster/ports.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import { operations, type Operation } from '../../storage/shared/operations.ts'
+import type { LocalRead, Operation } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { addHints } from '../spooling/hint-sender.ts'
-import type { OwnReplicas } from './hive-holders.ts'
 import type { HiveLog } from '../writing/hive-log.ts'
 import type { ShardReplicas } from '../replicas/shard-replicas.ts'
 import { busyPollMs, replyMs, settledMs } from '../../../actors/membership/timers.ts'
@@ -24,8 +21,28 @@ import type { Offset, ShardId } from '../../model/ids.ts'
 import { affecting, refuseLosses, spansOf } from '../../storage/shared/losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { ShardProgress } from '../../../protocols/bus/append-report.ts'
-import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
+import type { Isolation } from '../../storage/shared/isolation.ts'
+import { isolationOf } from './shard-isolation.ts'
 import { UnackedWait } from './unacked-wait.ts'
+
+/** This node's own replicas, and its knowledge of the logs. */
+export interface OwnReplicas {
+  /** Runs a storage operation on the local replicas of `about.shards`. Throws UNAVAILABLE if one of them cannot respond. */
+  request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]>
+  /** Waits as `request` does, for a read that the caller sends to the storage workers itself. */
+  prepare(about: ReadOptions, isolation: Isolation): Promise<LocalRead>
+  /** Offset of the last record this node has written to a shard. */
+  written(shard: ShardId): Offset
+  progress(): ShardProgress | null
+  /** How long JetStream has not responded or has accepted no records. */
+  readonly quietMs: number
+  /** Requests the end of a log to check whether NATS responds. Never rejects. */
+  probe(): Promise<void>
+  /** Returns the shards whose local replica has not received one of these spooled records. */
+  lacks(spooled: readonly SpooledId[]): Promise<number[]>
+  /** This node's view of some shards, with its table if that is newer than `revision`. */
+  view(shards: readonly ShardId[], revision: number): Promise<PeerView>
+}
 
 export type ReplicaResponderDependencies = Readonly<{
   replicas: Pick<ShardReplicas, 'isInUse' | 'isSplitting' | 'isSwitching' | 'isMoving' | 'movesOf'>
@@ -91,12 +108,24 @@ export class ReplicaResponder implements OwnReplicas {
     return { revision: table.revision, offsets, led }
   }
 
-  async request<Q, A>(
-    operation: Operation<Q, A>,
-    request: Q,
-    { shards, total, offsets, isLookedUp, isLastAttempt, isIndexed = false, isPartial = false, accepted = [] }: ReadOptions,
-    signal?: Cancellation,
-  ): Promise<A[]> {
+  async request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]> {
+    const { workers } = this.#deps
+    const { shards, accepted = [] } = about
+    const read = await this.prepare(about, isolationOf(operation, request) ?? [])
+    const isRefused = ({ shard, id }: Loss): boolean =>
+      shards.includes(shard) && !accepted.some((one) => one.shard === shard && one.id === id)
+    const demandAll = (losses: readonly Loss[]): void => refuseLosses(affecting(losses, spansOf(operation.name, request)).filter(isRefused))
+    demandAll(workers.losses.all)
+    const [responses, losses] = await workers.losses.during(() => workers.requestAbout(shards, operation, request, signal))
+    demandAll(losses)
+    await read.verify()
+    return responses
+  }
+
+  async prepare(
+    { shards, total, offsets, isLookedUp, isLastAttempt, isIndexed = false, isPartial = false }: ReadOptions,
+    isolation: Isolation,
+  ): Promise<LocalRead> {
     const { replicas, workers, membership, log } = this.#deps
     const { isPartitioned } = membership
     // A partitioned node misses other nodes' writes, so its replicas are used only in the caller's last attempt.
@@ -109,7 +138,7 @@ export class ReplicaResponder implements OwnReplicas {
     const moves = shards.map((shard) => replicas.movesOf(shard))
     const received = shards.map((shard) => workers.receivedTo(shard))
     workers.sendDeferred(shards)
-    await Promise.all(
+    const needed = await Promise.all(
       shards.map(async (shard, i) => {
         const { ready, partial = [] } = membership.table.rows[shard] ?? { ready: [] as number[] }
         const isNamed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
@@ -121,29 +150,25 @@ export class ReplicaResponder implements OwnReplicas {
         const end = log.end(shard)
         const isBehind = !isLastAttempt && end - received[i]! > behindMax
         const needsEnd = isLookedUp || (!isLastAttempt && !isIndexed && this.#mayLack(shard))
-        const offset = Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isLastAttempt) : 0, isBehind ? end : 0)
-        await this.#untilApplied(shard, offset, waitMs)
+        return Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isLastAttempt) : 0, isBehind ? end : 0)
       }),
     )
-    if (operation.name === operations.runLeaves.name) await this.#unacked.wait((request as LeavesRequest).isolation ?? [], shards)
-    const isRefused = ({ shard, id }: Loss): boolean =>
-      shards.includes(shard) && !accepted.some((one) => one.shard === shard && one.id === id)
-    const demandAll = (losses: readonly Loss[]): void => refuseLosses(affecting(losses, spansOf(operation.name, request)).filter(isRefused))
-    demandAll(workers.losses.all)
-    const [responses, losses] = await workers.losses.during(() => workers.requestAbout(shards, operation, request, signal))
-    demandAll(losses)
-    // If a replica was dropped or replaced during the query, the result may be incomplete.
-    const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
-    if (moved !== undefined)
-      throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
-    // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with another modulus has other
-    // series, because of a split. The caller learns of the split from the table, and then requests both parent and child.
-    const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
-    if (split !== undefined) {
-      await this.#waitWhile(isSplitting, waitMs)
-      throw new PromhiveError('UNAVAILABLE', `shard ${split} has split in the meantime`, { shard: split })
+    await this.#untilApplied(shards, needed, waitMs)
+    await this.#unacked.wait(isolation, shards)
+    const verify = async (): Promise<void> => {
+      // If a replica was dropped or replaced during the query, the result may be incomplete.
+      const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
+      if (moved !== undefined)
+        throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
+      // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with another modulus has
+      // other series, because of a split. The caller learns of the split from the table, and then requests both parent and child.
+      const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
+      if (split !== undefined) {
+        await this.#waitWhile(isSplitting, waitMs)
+        throw new PromhiveError('UNAVAILABLE', `shard ${split} has split in the meantime`, { shard: split })
+      }
     }
-    return responses
+    return { shards, verify }
   }
 
   async #waitWhile(condition: () => boolean, waitMs: number): Promise<void> {
@@ -219,16 +244,18 @@ export class ReplicaResponder implements OwnReplicas {
     }
   }
 
-  async #untilApplied(shard: ShardId, offset: Offset, waitMs: number): Promise<void> {
+  async #untilApplied(shards: readonly ShardId[], offsets: readonly Offset[], waitMs: number): Promise<void> {
     const { workers, clock } = this.#deps
-    for (const endMs = clock.monotonicMs() + waitMs; workers.appliedTo(shard) < offset;) {
-      if (clock.monotonicMs() > endMs)
-        throw new PromhiveError('UNAVAILABLE', `shard ${shard} has applied ${workers.appliedTo(shard)} of ${offset} records here`, {
-          shard,
-        })
-      await clock.sleep(appliedPollMs)
-      // Pass newly received records to the worker now. Otherwise they would be held back to be applied in a batch.
-      workers.sendDeferred([shard])
-    }
+    const endMs = clock.monotonicMs() + waitMs
+    for (const [i, shard] of shards.entries())
+      while (workers.appliedTo(shard) < offsets[i]!) {
+        if (clock.monotonicMs() > endMs)
+          throw new PromhiveError('UNAVAILABLE', `shard ${shard} has applied ${workers.appliedTo(shard)} of ${offsets[i]} records here`, {
+            shard,
+          })
+        await clock.sleep(appliedPollMs)
+        // Pass newly received records to the worker now. Otherwise they would be held back to be applied in a batch.
+        workers.sendDeferred(shards)
+      }
   }
 }

@@ -5,7 +5,7 @@ import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/
 import { operationRequest } from '../peers/operation-request.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
-import type { OwnReplicas } from '../reading/hive-holders.ts'
+import type { OwnReplicas } from '../reading/replica-responder.ts'
 import type { Peers } from '../peers/peers.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { longDeadlineMs } from '../../../actors/membership/timers.ts'

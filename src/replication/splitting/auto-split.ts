@@ -63,7 +63,8 @@ export class AutoSplit {
     // No other split may be pending, and all nodes must run a release that supports splits.
     const mayGrow = isCalm && shards === wantedShards(table) && shards < hiveShardsMax && allRead(table, recordFormats.splits)
     const series = mayGrow ? await this.#mostSeries() : 0
-    const isOutnumbered = this.#hasLasted('nodes', mayGrow && nodes.length > shards, outnumberedForMs)
+    // While every node has all series, more shards would only add logs.
+    const isOutnumbered = this.#hasLasted('nodes', mayGrow && nodes.length > Math.max(shards, table.copies), outnumberedForMs)
     const isOversized = this.#hasLasted('series', series > shardSeriesMax, oversizedForMs)
     if (!isOutnumbered && !isOversized) return
     // Every node gets at least one shard. Series are spread by hash, so if one shard is too large, all are split.

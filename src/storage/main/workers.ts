@@ -454,8 +454,8 @@ export class StorageWorkers {
   }
 
   /** Sends a request to the only worker. Resolves with null if there are several. */
-  requestOnly<Q, A>(operation: Operation<Q, A>, body: Q, signal: Cancellation): Promise<A | null> {
-    return this.#whenReplaced(() => (this.count === 1 ? this.#request(0, operation, body, signal) : Promise.resolve(null)))
+  requestOnly<Q, A>(operation: Operation<Q, A>, body: Q, signal: Cancellation, shards?: readonly number[]): Promise<A | null> {
+    return this.#whenReplaced(() => (this.count === 1 ? this.#request(0, operation, body, signal, shards) : Promise.resolve(null)))
   }
 
   /** @param shards limits the request to the series of these shards; null means all. */

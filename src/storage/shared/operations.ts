@@ -28,7 +28,7 @@ import type { DecisionRange } from './decisions.ts'
 import type { InheritedState } from './inherited-state.ts'
 import type { Gaps } from './gaps.ts'
 import type { BlockOptions, MaintainResponse, WorkerStatus } from './worker-protocol.ts'
-import type { ReadIndex } from './isolation.ts'
+import type { ReadIndex, Visibility } from './isolation.ts'
 
 export type SelectRequest = Readonly<{
   matchers: readonly (readonly Matcher[])[]
@@ -98,6 +98,9 @@ export interface Operation<Q, A> {
   readonly shape?: (request: Q) => A
 }
 
+/** A read of this node's replicas. `verify` must follow it, and throws UNAVAILABLE if they have changed meanwhile. */
+export type LocalRead = Readonly<{ shards: readonly number[]; verify(): Promise<void> }>
+
 /** Everything that stores series: the storage workers of this node, or those of all nodes of a hive. */
 export interface SeriesHolders {
   /**
@@ -105,6 +108,10 @@ export interface SeriesHolders {
    * If `gaps` is not given, or if nobody responds, such a failure throws UNAVAILABLE.
    */
   requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps, index?: ReadIndex): Promise<A[]>
+  /** In a hive: whether this node has an in-sync replica of every shard. */
+  holdsAll?(): boolean
+  /** In a hive: waits until this node alone can answer a query. Resolves with null if that is in doubt. */
+  prepareLocal?(visibility: Visibility): Promise<LocalRead | null>
   /** In a hive: this node's part of a read index; null while something is wrong. */
   progress?(): ShardProgress | null
   /** In a hive: requests another node's unfinished appends without NATS. Throws UNAVAILABLE. */

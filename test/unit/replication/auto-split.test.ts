@@ -5,9 +5,10 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
 const minute = 60_000
 
-function hive({ nodes = 3, shards = 4, series = 0, last = {}, isAlive = () => true }) {
+function hive({ nodes = 3, shards = 4, copies = 2, series = 0, last = {}, isAlive = () => true }) {
   const clock = simulatedClock()
   const table = {
+    copies,
     nodes: Array.from({ length: nodes }, (_, i) => ({ number: i + 1, state: 'member', reads: 2, ...(i === nodes - 1 && last) })),
     rows: Array.from({ length: shards }, () => ({ ready: [1], learning: [] })),
   }
@@ -25,6 +26,8 @@ it.each([
   ['as many nodes as shards', { nodes: 4 }, 2 * oversizedForMs, 4],
   ['more nodes, not for long enough', { nodes: 5 }, outnumberedForMs, 4],
   ['more nodes', { nodes: 5 }, outnumberedForMs + 2 * minute, 8],
+  ['nodes that have all series', { shards: 1, copies: 3 }, 2 * outnumberedForMs, 1],
+  ['one node more than replicas', { nodes: 4, shards: 1, copies: 3 }, outnumberedForMs + 2 * minute, 4],
   ['many more nodes', { nodes: 50, shards: 16 }, outnumberedForMs + 2 * minute, 64],
   ['a node that has left', { nodes: 5, last: { state: 'left' } }, 2 * outnumberedForMs, 4],
   ['a node that is draining', { nodes: 6, last: { state: 'draining' } }, 2 * outnumberedForMs, 4],

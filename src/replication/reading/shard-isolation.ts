@@ -1,0 +1,35 @@
+// Sends a node only the part of a query's isolation that concerns the shards that it reads. Sending everything to every node would grow as
+// nodes² × shards.
+import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
+import type { OperationRequest } from '../../../protocols/bus/peer-message.ts'
+import type { Isolation } from '../../storage/shared/isolation.ts'
+import { operations } from '../../storage/shared/operations.ts'
+import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
+
+export function isolationOf(operation: Readonly<{ name: string }>, request: unknown): Isolation | undefined {
+  return operation.name === operations.runLeaves.name ? (request as LeavesRequest).isolation : undefined
+}
+
+/** Replaces the isolation in a request's question by `shardIsolation`. */
+export function narrowIsolation<Request extends OperationRequest>(request: Request): Request {
+  const { operation: name, question, shards } = request
+  const isRead = ([shard]: readonly number[]): boolean => shards.includes(shard!)
+  const shardIsolation = isolationOf({ name }, question)?.map(({ publisher, sequences, unfinished, unacked }) => ({
+    publisher,
+    // Nothing is hidden in a shard that the publisher does not know yet
+    sequences: shards.map((shard) => sequences[shard] ?? Infinity),
+    unfinished: unfinished.filter(isRead),
+    ...(unacked && { unacked: unacked.filter(isRead) }),
+  }))
+  return shardIsolation ? { ...request, question: { ...(question as LeavesRequest), isolation: [] }, shardIsolation } : request
+}
+
+/** The question of a request, with the isolation that `narrowIsolation` has moved. */
+export function questionOf({ question, shards, shardIsolation }: OperationRequest): unknown {
+  const byShard = (hidden: HiddenAppends): HiddenAppends => {
+    const sequences: number[] = []
+    for (const [i, shard] of shards.entries()) sequences[shard] = hidden.sequences[i]!
+    return { ...hidden, sequences }
+  }
+  return shardIsolation ? { ...(question as LeavesRequest), isolation: shardIsolation.map(byShard) } : question
+}
