@@ -21,9 +21,9 @@ export class HiveLink {
   state: 'up' | 'down' | 'absent' = 'down'
   /** The other peer's name, while the link is up. */
   name = ''
-  /** On the monotonic clock: the end of the last request, and of the last successful one. */
+  /** On the monotonic clock: the end of the last request, and when the link last went down. */
   triedMs = -Infinity
-  reachedMs: number
+  downMs: number
   readonly #deps: LinkDependencies
   #queue: StatePart[] = []
   #queuedBytes = 0
@@ -32,7 +32,7 @@ export class HiveLink {
 
   constructor(deps: LinkDependencies) {
     this.#deps = deps
-    this.reachedMs = deps.clock.monotonicMs()
+    this.downMs = deps.clock.monotonicMs()
   }
 
   get queued(): number {
@@ -72,6 +72,7 @@ export class HiveLink {
     const response = await request(this.#takeBatch(), pull).catch(() => undefined)
     this.triedMs = clock.monotonicMs()
     if (response === undefined || response.name === '') {
+      if (this.state === 'up') this.downMs = this.triedMs
       this.state = response === undefined ? 'down' : 'absent'
       this.#queue = []
       this.#queuedBytes = 0
@@ -80,7 +81,6 @@ export class HiveLink {
     merge(response.parts)
     this.state = 'up'
     this.name = response.name
-    this.reachedMs = this.triedMs
     for (const part of ownState(pull)) this.#enqueue(part)
   }
 

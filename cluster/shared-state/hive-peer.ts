@@ -98,8 +98,8 @@ export class HivePeer {
   get mayMissAlerts(): boolean {
     const { membership } = this.#hive
     const nowMs = this.#clock.monotonicMs()
-    const mayBeWorking = ([node, { reachedMs }]: [NodeId, HiveLink]): boolean =>
-      membership.isPartitioned || membership.isAlive(node) || nowMs - reachedMs < takeoverMs
+    const mayBeWorking = ([node, { downMs }]: [NodeId, HiveLink]): boolean =>
+      membership.isPartitioned || membership.isAlive(node) || nowMs - downMs < takeoverMs
     return !this.isMember || this.#linksThatAre('down').some(mayBeWorking)
   }
 

@@ -34,7 +34,7 @@ it('may miss alerts until the rules of a dead node have moved', async () => {
   await pass(10)
   expect(peers[0].mayMissAlerts).toBe(false)
   unreachable.add(2)
-  await pass(29)
+  await pass(30)
   expect([peers[0].addresses('down'), peers[0].mayMissAlerts]).toEqual([['n2'], true])
   await pass(1)
   expect(peers[0].mayMissAlerts).toBe(false)
@@ -64,10 +64,10 @@ it('queues nothing for an unreachable node, and catches up with it at the next p
   expect([contents(), peers[1].addresses('up')]).toEqual([['1,2,7,8', '1,2,7,8'], ['n1']])
 })
 
-it('probes an idle link every five seconds', async () => {
+it('probes an idle link every 30 seconds', async () => {
   const { peers, requests, pass } = await start()
-  await pass(10, [peers[0]])
-  expect(requests).toEqual(Array(2).fill('1 to 2: 0 parts, pulls none'))
+  await pass(45, [peers[0]])
+  expect(requests).toEqual(['1 to 2: 0 parts, pulls none'])
 })
 
 it('exchanges recent entries with another node each minute', async () => {
