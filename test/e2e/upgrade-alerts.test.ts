@@ -117,8 +117,6 @@ describe.each(variants(releases.slice(releases.indexOf('08f755e0')).reverse()))(
       await eventually(() => incidentsOf(node)).toMatchObject(before.incidents)
       await eventually(() => acknowledgedAlert(node)).toMatchObject({ status: { silencedBy: [silenceID] } })
     }
-    const renewed = before.claims.map(({ id, term, token }) => ({ id, term, token: expect.not.stringContaining(token), isStopped: false }))
-    await eventually(claims).toMatchObject(renewed)
 
     // The same incidents end, without another page before. The acknowledgement does not mute the next outage
     broken.clear()
@@ -126,5 +124,9 @@ describe.each(variants(releases.slice(releases.indexOf('08f755e0')).reverse()))(
     await eventually(() => incidentsOf(first)).toMatchObject(before.incidents.map(({ id }) => ({ id, endReason: 'resolved' })))
     broken.add('Acknowledged')
     await eventually(() => pages()[0]).toBe('firing resolved firing')
+
+    // After a crash, the server could be a copy of a running one, so it first lets the claim expire, which takes up to four minutes
+    const renewed = before.claims.map(({ id, term, token }) => ({ id, term, token: expect.not.stringContaining(token), isStopped: false }))
+    await expect.poll(claims, { timeout: 300_000, interval: 250 }).toMatchObject(renewed)
   })
 })
