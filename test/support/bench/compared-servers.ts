@@ -35,12 +35,12 @@ function usedBytes(path: string): number {
 export async function startCompared(
   { name, isVictoria, command: [file, ...args] }: (typeof comparedServers)[number],
   config: object,
-  { flags: more = [], env = {}, from = undefined } = {},
+  { flags: more = [], env = {}, from = '' } = {},
 ) {
   const { path, remove } = temporaryDirectory()
   const [configFile, data, address] = [join(path, 'prometheus.yml'), join(path, 'data'), `127.0.0.1:${await freePort()}`]
   writeFileSync(configFile, JSON.stringify(config))
-  if (from !== undefined) cpSync(from, data, { recursive: true })
+  if (from !== '') cpSync(from, data, { recursive: true })
   const flags = isVictoria
     ? [`-promscrape.config=${configFile}`, `-storageDataPath=${data}`, `-httpListenAddr=${address}`, '-search.latencyOffset=0s']
     : [`--config.file=${configFile}`, `--storage.tsdb.path=${data}`, `--web.listen-address=${address}`, '--web.enable-remote-write-receiver'] // prettier-ignore

@@ -28,8 +28,11 @@ export const newestEndMs = () => (Math.floor((Date.now() / hourMs - hours) / blo
 export async function nodeExporterText() {
   const address = `127.0.0.1:${await freePort()}`
   const exporter = new Process('prometheus-node-exporter', [`--web.listen-address=${address}`])
-  const scrape = async () => (await fetch(`http://${address}/metrics`)).text()
-  return until('the node exporter responds', scrape).finally(() => exporter.stop())
+  try {
+    return await until('the node exporter responds', async () => (await fetch(`http://${address}/metrics`)).text())
+  } finally {
+    await exporter.stop()
+  }
 }
 
 export const isCounter = (name) => /_(total|count|bucket)$|^node_(netstat|vmstat)/.test(name)
@@ -126,7 +129,7 @@ export async function writeHead(server, jobs) {
   }
 }
 
-/** Lets `encoder`, another VictoriaMetrics, encode each job's series, and imports them for each instance. */
+/** Lets another VictoriaMetrics encode each job's series, and imports them for each instance. 5,000 series take about a minute. */
 export async function writeToVictoria(server, encoder, jobs) {
   const send = async (to, route, body) => {
     const response = await to.send(route, body)
