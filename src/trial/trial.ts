@@ -63,7 +63,7 @@ export class Trial {
   readonly #problems = new Map<string, string>()
   #theirSeries: Queryable | null = null
   #facts: PrometheusFacts
-  #progress = 'Starting'
+  #progress = 'Reading rules and targets'
   #ownTargets: readonly ActiveTarget[] = []
   #ofScraping: readonly Comparison[] = []
   #ofGrafana: readonly Remark[] = []

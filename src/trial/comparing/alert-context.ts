@@ -24,7 +24,9 @@ export function alertContext(groups: readonly RuleGroupStatus[], targets: readon
     ['web.enable-remote-write-receiver', 'web.enable-otlp-receiver'].some((name) => facts.flags[name] === 'true') ||
     featuresOf(facts.flags).some((name) => name.endsWith('-receiver')) ||
     /^remote_read:/m.test(facts.configYaml)
-  const impaired = new Set(rulesWithoutPast(groups).map(({ name }) => name))
+  // A first evaluation waits for as long as Prometheus is slow
+  const waiting = groups.flatMap((group) => group.rules.filter(({ health }) => health === 'unknown'))
+  const impaired = new Set([...waiting, ...rulesWithoutPast(groups)].map(({ name }) => name))
   // The loop also visits the names that it adds, so it follows chains of recording rules
   for (const name of impaired)
     for (const group of groups) for (const rule of group.rules) if (rule.query.includes(name)) impaired.add(rule.name)
@@ -35,7 +37,7 @@ export function alertContext(groups: readonly RuleGroupStatus[], targets: readon
       2 * largest([facts.evaluationIntervalMs, ...rulesOf(labels).map(({ intervalMs }) => intervalMs)]) +
       10_000,
     handicap(labels) {
-      if (impaired.has(labelValue(labels, 'alertname'))) return 'The trial cannot read all earlier samples that its rule needs.'
+      if (impaired.has(labelValue(labels, 'alertname'))) return 'The trial lacked earlier samples that its rule needs.'
       return receives && !jobs.has(labelValue(labels, 'job'))
         ? 'Prometheus also gets samples from other servers, which the trial lacks.'
         : ''

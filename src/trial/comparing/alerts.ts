@@ -10,7 +10,9 @@ type Episode = {
   readonly labels: Labels
   /** Promhive's, and that of Prometheus. */
   readonly sides: [Firing | null, Firing | null]
+  /** The start of the unexplained part of the present mismatch, and the length of all of it. */
   mismatchSinceMs: number | null
+  mismatchMs: number
   /** Null while nothing speaks against equality. */
   outcome: Outcome | null
 }
@@ -35,7 +37,7 @@ export class AlertComparison {
     const sides = [ours, theirs].map((all) => new Map([...all, ...all.filter(isFiring)].map((alert) => [labelsKey(alert.labels), alert])))
     for (const { labels } of [...ours, ...theirs].filter(isFiring))
       if (!this.#open.has(labelsKey(labels)))
-        this.#open.set(labelsKey(labels), { labels, sides: [null, null], mismatchSinceMs: null, outcome: null })
+        this.#open.set(labelsKey(labels), { labels, sides: [null, null], mismatchSinceMs: null, mismatchMs: 0, outcome: null })
     for (const [key, episode] of this.#open) {
       const [own, other] = sides.map((side) => side.get(key))
       advance(episode, [own, other], context, { nowMs, unseenMs })
@@ -84,7 +86,9 @@ function advance(
     : beganApart
       ? 'It is active in both, but its "for" began at different times, as after a gap in the samples.'
       : context.handicap(labels)
-  if (doubt !== '') episode.outcome ??= notCompared(doubt)
+  // A doubt that passes within the tolerance, as at the start, leaves the alert equal
+  episode.mismatchMs = isMismatch ? episode.mismatchMs + unseenMs : 0
+  if (episode.mismatchMs > toleranceMs) episode.outcome ??= notCompared(doubt || 'A part of the mismatch may be due to the trial.')
   // Only a mismatch that is watched throughout, and has no explanation, becomes a difference
   if (!isMismatch) episode.mismatchSinceMs = null
   else if (episode.mismatchSinceMs === null || hasGap || doubt !== '') episode.mismatchSinceMs = nowMs

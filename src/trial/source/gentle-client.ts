@@ -26,7 +26,7 @@ export function gentleClient(client: HttpClient, clock: Clock, onPause: (pauseMs
       } finally {
         const tookMs = Math.max(clock.monotonicMs() - startMs, isOverloaded ? slowMs : 0)
         if (tookMs >= slowMs) {
-          const pauseMs = Math.min(2 * tookMs, pauseMsMax)
+          const pauseMs = Math.min(tookMs, pauseMsMax)
           resumeMs = Math.max(resumeMs, clock.monotonicMs() + pauseMs)
           onPause(pauseMs)
         }

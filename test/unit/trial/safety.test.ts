@@ -72,7 +72,7 @@ it('sends two requests at a time, and pauses after slow ones', async () => {
   const request = () => (startsMs.push(Date.now()), new Promise((resolve) => clock.after(3_000, () => resolve({ status: 200 }))))
   const client = gentleClient({ request }, clock, () => {})
   await Promise.all([client.request({}), client.request({}), client.request({}), vi.runAllTimersAsync()])
-  expect(startsMs).toEqual([0, 0, 9_000])
+  expect(startsMs).toEqual([0, 0, 6_000])
 })
 
 it.each([
