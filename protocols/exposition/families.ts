@@ -27,19 +27,21 @@ export type FamilyType = (typeof familyTypes)[number]
 export type PushedMetric = Readonly<{
   /** Sorted, without the name. */
   labels: Labels
-  /** The Metric message without its labels. */
-  rest: Uint8Array
+  /** The Metric message without its labels, with a character for each byte. A typed array would take 170 bytes more. */
+  rest: string
 }>
 export type PushedFamily = Readonly<{ name: string; help: string; unit: string; type: FamilyType; metrics: readonly PushedMetric[] }>
 
+const bytesOf = (rest: string): Uint8Array => Buffer.from(rest, 'latin1')
+
 /** The metric's message without labels, decoded. */
 export function valuesOf({ rest }: PushedMetric): MetricMessage {
-  return readMetricMessage(rest, 0, rest.length)
+  return readMetricMessage(bytesOf(rest), 0, rest.length)
 }
 
-/** Whether a valid message has a field. `valuesOf` reads a missing value as 0. */
-export function hasField(message: Uint8Array, field: number): boolean {
-  const reader = protobuf.Reader.create(message)
+/** Whether a metric's message has a field. `valuesOf` reads a missing value as 0. */
+export function hasField(message: string, field: number): boolean {
+  const reader = protobuf.Reader.create(bytesOf(message))
   while (reader.pos < message.length) {
     const tag = reader.uint32()
     if (tag >>> 3 === field) return true
@@ -90,7 +92,7 @@ export function readPushedFamily(bytes: Uint8Array): PushedFamily {
     else if (tag === 24) family.type = familyTypes[reader.uint32()] ?? 'UNTYPED'
     else if (tag === 34) {
       const metricEnd = messageEnd(reader, end)
-      family.metrics.push(splitMetric(bytes.subarray(reader.pos, metricEnd)))
+      family.metrics.push(splitMetric(bytes.subarray(reader.pos, metricEnd), family.metrics.at(-1)?.labels ?? []))
       reader.pos = metricEnd
     } else if (tag === 42) family.unit = text(reader, end)
     else skip(reader, tag, end, 5)
@@ -98,7 +100,10 @@ export function readPushedFamily(bytes: Uint8Array): PushedFamily {
   return family
 }
 
-function splitMetric(bytes: Uint8Array): PushedMetric {
+/** A copy that shares equal strings with the previous series, which usually has the same names and most of the values. */
+const sharingTexts = (labels: Labels, previous: Labels): Labels => labels.map((own, i) => (own === previous[i] ? previous[i] : own))
+
+function splitMetric(bytes: Uint8Array, previous: Labels): PushedMetric {
   const reader = protobuf.Reader.create(bytes)
   const parts: Uint8Array[] = []
   while (reader.pos < bytes.length) {
@@ -112,7 +117,7 @@ function splitMetric(bytes: Uint8Array): PushedMetric {
   }
   if (reader.pos !== bytes.length) throw new RangeError('field reaches over the end of its message')
   const labels = sortedLabels(readMetricMessage(bytes, 0, bytes.length).labels().slice())
-  return { labels, rest: Uint8Array.from(Buffer.concat(parts)) }
+  return { labels: sharingTexts(labels, previous), rest: Buffer.concat(parts).toString('latin1') }
 }
 
 /**
@@ -133,7 +138,7 @@ export function readPushedText(body: Uint8Array, utf8Names = true): PushedFamily
   const gathered = new Map<string, Gathered>()
   const familyOf = (name: string): Gathered => {
     let family = gathered.get(name)
-    if (family === undefined) gathered.set(name, (family = { name, help: '', type: 'UNTYPED', metrics: new Map() }))
+    if (family === undefined) gathered.set(name, (family = { name, help: '', type: 'UNTYPED', metrics: new Map(), lastLabels: [] }))
     return family
   }
   try {
@@ -165,7 +170,7 @@ function normalizeMetadata(body: Uint8Array): Uint8Array {
 }
 
 type GatheredMetric = { labels: Labels; value: number; count: number; sum: number; parts: [number, number][]; timeMs: number | null }
-type Gathered = { name: string; help: string; type: FamilyType; metrics: Map<string, GatheredMetric> }
+type Gathered = { name: string; help: string; type: FamilyType; metrics: Map<string | number, GatheredMetric>; lastLabels: Labels }
 
 const textTypes: Readonly<Record<string, FamilyType>> = {
   counter: 'COUNTER',
@@ -190,9 +195,10 @@ function take(
     compound?.type === 'HISTOGRAM' || compound?.type === 'GAUGE_HISTOGRAM' || (compound?.type === 'SUMMARY' && suffix !== 'bucket')
   const family = isPart ? compound! : familyOf(name)
   const by = partLabel[family.type]
-  const own = withoutLabels(labels, new Set(by === undefined ? ['__name__'] : ['__name__', by]))
+  const own = sharingTexts(withoutLabels(labels, new Set(by === undefined ? ['__name__'] : ['__name__', by])), family.lastLabels)
+  family.lastLabels = own
   // each line of a counter, gauge or untyped family is a metric of its own, so that duplicates are found
-  const key = by === undefined ? String(family.metrics.size) : labelsKey(own)
+  const key = by === undefined ? family.metrics.size : labelsKey(own)
   let metric = family.metrics.get(key)
   if (metric === undefined) family.metrics.set(key, (metric = { labels: own, value: 0, count: 0, sum: 0, parts: [], timeMs: null }))
   metric.timeMs ??= timeMs
@@ -215,7 +221,7 @@ function finished({ name, help, type, metrics }: Gathered): PushedFamily {
   }
 }
 
-function restOf(type: FamilyType, { value, count, sum, parts, timeMs }: GatheredMetric): Uint8Array {
+function restOf(type: FamilyType, { value, count, sum, parts, timeMs }: GatheredMetric): string {
   const out = protobuf.Writer.create()
   if (type === 'COUNTER') out.uint32(26).fork().uint32(9).double(value).ldelim()
   else if (type === 'GAUGE') out.uint32(18).fork().uint32(9).double(value).ldelim()
@@ -232,7 +238,7 @@ function restOf(type: FamilyType, { value, count, sum, parts, timeMs }: Gathered
     out.ldelim()
   }
   if (timeMs !== null) out.uint32(48).int64(timeMs)
-  return out.finish()
+  return Buffer.from(out.finish()).toString('latin1')
 }
 
 /** Histograms and their buckets have a second field for a fractional count, which overrides the integer. Summaries have none. */
@@ -272,7 +278,7 @@ function putFamily(out: ByteWriter, { name, help, unit, type, metrics }: PushedF
       metric.u8(10)
       moveDelimited(metric, pair)
     }
-    metric.raw(rest)
+    metric.raw(bytesOf(rest))
     out.u8(34)
     moveDelimited(out, metric)
   }

@@ -5,7 +5,7 @@ import { limitForTenant } from '../base/memory/tenant-reserve.ts'
 import type { PushedFamily } from '../../protocols/exposition/families.ts'
 import type { GroupLabels } from './grouping.ts'
 
-const fixedBytes = { group: 3_000, family: 900, series: 600, text: 40 }
+const fixedBytes = { group: 3_000, family: 900, series: 350, text: 40 }
 const bytesPerCharacter = 5
 /** The encoded values of a histogram become a line for each bucket. */
 const bytesPerValueByte = 16

@@ -4,7 +4,7 @@
 // Source: pushgateway storage/diskmetricstore.go, client_golang prometheus/registry.go.
 import { appendAll } from '../base/append-all.ts'
 import { PromhiveError } from '../base/errors.ts'
-import { compareLabels, compareText, labelsKey, labelValue, quote, trimmed, withoutLabels, type Labels } from '../model/labels.ts'
+import { compareLabels, compareText, labelsKey, labelValue, quote, trimmed, withoutLabels } from '../model/labels.ts'
 import { valuesOf, type FamilyType, type PushedFamily, type PushedMetric } from '../../protocols/exposition/families.ts'
 import { describeMetric, familyProblem } from './family-check.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
@@ -23,8 +23,8 @@ export const pushTimeName = 'push_time_seconds'
 export const pushFailureName = 'push_failure_time_seconds'
 const reserved: ReadonlySet<string> = new Set([pushTimeName, pushFailureName])
 
-/** A pushed series, with the key of its group. */
-type Known = Readonly<{ group: string; type: FamilyType; labels: Labels }>
+/** The family that has a series, and the key of its group. All its series share this object. */
+type Known = Readonly<{ group: string; family: PushedFamily }>
 
 export class PushStore {
   readonly #groups = new Map<string, Group>()
@@ -159,7 +159,8 @@ export class PushStore {
     for (const { family } of group.families.values()) {
       let known = this.#known.get(family.name)
       if (known === undefined) this.#known.set(family.name, (known = new Map<string, Known>()))
-      for (const { labels } of family.metrics) known.set(labelsKey(labels), { group: key, type: family.type, labels })
+      const holder = { group: key, family }
+      for (const { labels } of family.metrics) known.set(labelsKey(labels), holder)
     }
     return group
   }
@@ -207,8 +208,9 @@ export class PushStore {
     const known = this.#known.get(name)
     const label = this.#tenantLabel()
     const otherTypes = new Map<string, FamilyType>()
-    for (const other of known?.values() ?? []) {
-      if (other.group !== key && other.type !== type) otherTypes.set(labelValue(other.labels, label), other.type)
+    for (const other of new Set(known?.values())) {
+      if (other.group === key || other.family.type === type) continue
+      for (const { labels } of other.family.metrics) otherTypes.set(labelValue(labels, label), other.family.type)
     }
     const own = this.#ownType(name)
     const seen = new Set<string>()
@@ -269,7 +271,7 @@ function inGroup(family: PushedFamily, group: GroupLabels): PushedFamily {
       if (!group.has(metric.labels[i]!)) pairs.push([metric.labels[i]!, metric.labels[i + 1]!])
     // Here, empty values are kept, because they prevent a scrape from adding the label
     if (!pairs.some(([name]) => name === 'instance')) pairs.push(['instance', ''])
-    return { ...metric, labels: trimmed(pairs.sort(([a], [b]) => compareText(a, b)).flat()) }
+    return { labels: trimmed(pairs.sort(([a], [b]) => compareText(a, b)).flat()), rest: metric.rest }
   })
   return { ...family, metrics }
 }
@@ -286,8 +288,8 @@ export function timesOf({ labels, pushedMs, failedMs }: Group): PushedFamily[] {
 
 /** Metric {gauge {value}}. */
 function gaugeMetric(value: number): PushedMetric {
-  const rest = new Uint8Array(11)
+  const rest = Buffer.alloc(11)
   rest.set([18, 9, 9])
-  new DataView(rest.buffer).setFloat64(3, value, true)
-  return { labels: [], rest }
+  rest.writeDoubleLE(value, 3)
+  return { labels: [], rest: rest.toString('latin1') }
 }

@@ -74,7 +74,7 @@ export const costlyRequests = {
     push(`${round}${list(200, (i) => `/l${i}/value`).join('')}`, list(n, (i) => `m${i} 1\n`).join('')),
   ),
   'push in protobuf': costly(100_000, (n, round) => {
-    const metrics = list(n, (i) => ({ labels: ['i', `${i}`], rest: Uint8Array.of(18, 0) }))
+    const metrics = list(n, (i) => ({ labels: ['i', `${i}`], rest: String.fromCharCode(18, 0) }))
     return push(round, writePushedProtobuf([{ name: 'm', help: '', unit: '', type: 'GAUGE', metrics }]), {
       'content-type': 'application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited',
     })

@@ -88,8 +88,8 @@ export const ordinaryRequests = {
     'remote read of a variable of 15,000 pods': usual(() => readRequest(1, 1, () => variable(15_000, pod))),
   },
   pushes: {
-    'a push of 40,000 series': usual(() => replacingPush('push of series', 40_000)),
-    'a push of 40,000 series in protobuf': usual(() => replacingPush('push in protobuf', 40_000)),
+    'a push of 60,000 series': usual(() => replacingPush('push of series', 60_000)),
+    'a push of 60,000 series in protobuf': usual(() => replacingPush('push in protobuf', 60_000)),
     'a push of 60,000 buckets': usual(() => replacingPush('push of buckets', 60_000)),
     'pushes of 2,000 series': usual(() => replacingPush('push of series', 2_000), 30),
   },

@@ -221,7 +221,7 @@ it.each(['instance', 'zone'])('groups that differ only by an empty %s have one p
 
 it('the JSON of a native histogram has its buckets, unless they contradict its spans', () => {
   // Metric {histogram {sample_count: 5, positive_span {offset: 1, length}, positive_delta: [2, 1]}}
-  const metric = (length) => ({ labels: [], rest: Uint8Array.of(58, 12, 8, 5, 98, 4, 8, 2, 16, length, 104, 4, 104, 2) })
+  const metric = (length) => ({ labels: [], rest: String.fromCharCode(58, 12, 8, 5, 98, 4, 8, 2, 16, length, 104, 4, 104, 2) })
   expect(metricJson('HISTOGRAM', metric(2)).buckets).toEqual([
     [0, '1', '2', '2'],
     [0, '2', '4', '3'],
@@ -256,7 +256,7 @@ it("does not let an escaped label replace the tenant's", () => {
 
 it('refuses a native histogram that would fail every scrape', () => {
   // Metric {histogram {sample_count, positive_span {length: 1}, positive_delta: 2}}
-  const metrics = (count) => [{ labels: [], rest: Uint8Array.of(58, 8, 8, count, 98, 2, 16, 1, 104, 4) }]
+  const metrics = (count) => [{ labels: [], rest: String.fromCharCode(58, 8, 8, count, 98, 2, 16, 1, 104, 4) }]
   const pushed = (count) =>
     newStore().push(labels('job/a'), [{ name: 'h', help: '', unit: '', type: 'HISTOGRAM', metrics: metrics(count) }], false, 1)
   expect(pushed(2).families.size).toBe(1)
