@@ -1,19 +1,16 @@
 // Passes an ApiResponse to Fastify, as one buffer or as a stream of its parts, and compresses it.
 import { pipeline, Readable } from 'node:stream'
-import { createDeflate, createGzip, deflate, gzip, gzipSync, type ZlibOptions } from 'node:zlib'
+import { createDeflate, createGzip } from 'node:zlib'
 import type { FastifyReply, onSendHookHandler } from 'fastify'
 import { utf8Bytes } from '../../base/bytes.ts'
+import { compressBody, level } from './compression.ts'
 import type { ApiResponse } from './envelope.ts'
 import type { Progress } from './response-memory.ts'
 
 /** Smaller bodies are sent uncompressed, because they fit into one or two packets anyway. */
 const compressBytesMin = 1_400
-/** Smaller bodies are compressed on the main thread, which takes it about as long as passing them to another thread. */
-const threadBytesMin = 32 << 10
 /** Larger bodies are streamed in slices of this size, so that they are not copied and other work can run between the slices. */
 const sliceBytes = 256 << 10
-/** Fast compression: JSON of samples shrinks to about a tenth at any level. */
-const level = 1
 /** While the process is busy, each chunk waits for its turn, so chunks are larger than Node's default. */
 const streaming = { level, chunkSize: 64 << 10 }
 
@@ -58,12 +55,6 @@ async function* slices(parts: readonly Uint8Array[], rest: ApiResponse['rest'], 
   yield* sliced(utf8Bytes(text))
 }
 
-/** zlib allocates and clears its tables for each body, so they should not be larger than it. */
-function optionsForSmall(bytes: number): ZlibOptions {
-  const windowBits = Math.ceil(Math.log2(bytes))
-  return { level, windowBits, memLevel: windowBits - 8, chunkSize: bytes >> 2 }
-}
-
 /** Uses the first of gzip and deflate that the client lists, like Prometheus. */
 export const compress: onSendHookHandler = (request, reply, payload, next) => {
   const isLarge = payload instanceof Readable || (payload instanceof Uint8Array && payload.length >= compressBytesMin)
@@ -72,9 +63,7 @@ export const compress: onSendHookHandler = (request, reply, payload, next) => {
   const encoding = accepted.find((name) => name === 'gzip' || name === 'deflate')
   if (encoding === undefined) return next()
   reply.removeHeader('Content-Length').raw.setHeader('Content-Encoding', encoding)
-  if (encoding === 'gzip' && payload instanceof Uint8Array && payload.length < threadBytesMin)
-    return next(null, gzipSync(payload, optionsForSmall(payload.length)))
-  if (!(payload instanceof Readable)) return (encoding === 'gzip' ? gzip : deflate)(payload, { level }, next)
+  if (!(payload instanceof Readable)) return compressBody(payload, encoding, next)
   const compressor = (encoding === 'gzip' ? createGzip : createDeflate)(streaming)
   // The pipeline passes errors on to the compressor, where Fastify handles them.
   pipeline(payload, compressor, () => {})
