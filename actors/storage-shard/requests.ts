@@ -316,6 +316,7 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       state.head.trim()
       state.blocks.trim()
       state.queryMemory.trim()
+      state.queryMemory.shrinkAfterBurst(() => blocks.clearCache())
       blocks.reload()
       state.scrub.recheck()
       for (const shard of shards.keys()) deletions.retry(shard)

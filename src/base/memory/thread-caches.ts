@@ -20,15 +20,17 @@ export class CacheAllowance {
   keep<T>(cache: Map<string, T>, key: string, value: T, valueBytes = 0): T {
     const bytes = entryBytes + key.length + valueBytes
     if (bytes > this.bytesMax / 8) return value
-    if (this.bytes + bytes > this.bytesMax) {
-      for (const filled of this.#filled) filled.clear()
-      this.#filled.clear()
-      this.bytes = 0
-    }
+    if (this.bytes + bytes > this.bytesMax) this.clear()
     if (cache.size === 0) this.#filled.add(cache)
     this.bytes += bytes
     cache.set(key, value)
     return value
+  }
+
+  clear(): void {
+    for (const filled of this.#filled) filled.clear()
+    this.#filled.clear()
+    this.bytes = 0
   }
 }
 

@@ -1,6 +1,8 @@
 // One thread's use of the queries' memory (pool.ts). Memory that a query has dropped stays resident until V8 collects it, which V8 may put
 // off for hundreds of megabytes. So each thread also counts this garbage, and has it collected when there is too much.
 import { PromhiveError } from '../errors.ts'
+import { threadCaches } from '../memory/thread-caches.ts'
+import { QueryBursts } from './bursts.ts'
 import type { MemoryPool } from './pool.ts'
 
 /** The pool is charged in multiples of this size, so that most reservations touch no shared memory. */
@@ -13,17 +15,23 @@ const garbageBytesMin = 8 << 20
  * compiled code of the query engine, so the many small queries of rules must not add up to one.
  */
 export const youngGarbageBytes = 2 << 20
+/** About the garbage that even the smallest query leaves, and that no account has. */
+const requestBytes = 64 << 10
+
+/** Runs a full garbage collection in this thread. `shrink` also returns the heap's free pages to the system. */
+export type CollectGarbage = (mode?: 'shrink') => void
 
 export class ThreadMemory {
   readonly pool: MemoryPool
-  readonly #collect: (() => void) | undefined
+  readonly bursts = new QueryBursts()
+  readonly #collect: CollectGarbage | undefined
   readonly #bufferBytes: () => number
   #garbageBytes = 0
   /** The lowest result of `#bufferBytes` since the last collection. */
   #leastBufferBytes = Infinity
 
-  /** @param collect runs a full garbage collection in this thread. @param bufferBytes measures its buffers, also the dead ones. */
-  constructor(pool: MemoryPool, collect?: () => void, bufferBytes = (): number => 0) {
+  /** @param bufferBytes measures this thread's buffers, also the dead ones. */
+  constructor(pool: MemoryPool, collect?: CollectGarbage, bufferBytes = (): number => 0) {
     this.#bufferBytes = bufferBytes
     this.pool = pool
     this.#collect = collect
@@ -58,6 +66,14 @@ export class ThreadMemory {
   /** Collects the garbage unless there is very little. To be called now and then, so that an idle server returns its memory. */
   trim(): void {
     if (this.#garbageBytes >= garbageBytesMin) this.#collectNow()
+  }
+
+  /** To be called about once a minute. @param dropCaches empties further caches that queries have filled. */
+  shrinkAfterBurst(dropCaches?: () => void): void {
+    if (!this.bursts.check()) return
+    threadCaches.selections.clear()
+    dropCaches?.()
+    this.#collect?.('shrink')
   }
 
   #exceedsShare(bytes: number): boolean {
@@ -142,6 +158,7 @@ export class MemoryAccount {
   /** Counts all memory as garbage of this thread. The slot stays charged, because results may be on their way to another thread. */
   close(): void {
     this.addGarbage(this.#used)
+    if (this.#slot !== 0 && !this.#thread.pool.isOfRule(this.#slot)) this.#thread.bursts.add(requestBytes + this.#garbageBytes)
     this.#used = this.#charged = 0
   }
 }

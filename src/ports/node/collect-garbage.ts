@@ -1,13 +1,19 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
-let collect: (() => void) | undefined
+let collect: ((options?: object) => void) | undefined
+
+/** Shrinking stops the thread for 2 to 3 ms for each megabyte of living objects. Beside a larger heap, it would also gain little. */
+const shrunkHeapBytesMax = 128 << 20
 
 /** The memory of this thread's buffers, including the dead ones that V8 has yet to free. */
 export const bufferBytes = (): number => getHeapStatistics().external_memory
 
-/** Runs a full garbage collection in this thread. It takes some milliseconds for each ten megabytes of living objects. */
-export function collectGarbage(): void {
+/**
+ * Runs a full garbage collection in this thread. It takes some milliseconds for each ten megabytes of living objects.
+ * @param mode `shrink` also compacts a small heap, and returns its free pages to the system. V8 otherwise keeps them.
+ */
+export function collectGarbage(mode?: 'shrink'): void {
   if (collect === undefined) {
     // The flag is taken back at once, because V8 accepts compiled code only with the flags that it was compiled with. Flags apply to all
     // threads, so another thread may take it back too early: then the next call tries again.
@@ -15,5 +21,6 @@ export function collectGarbage(): void {
     collect = runInNewContext('globalThis.gc') as (() => void) | undefined
     setFlagsFromString('--no-expose-gc')
   }
-  collect?.()
+  if (mode === undefined) collect?.()
+  else if (getHeapStatistics().used_heap_size <= shrunkHeapBytesMax) collect?.({ type: 'major', execution: 'sync', flavor: 'last-resort' })
 }

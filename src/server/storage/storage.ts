@@ -3,6 +3,7 @@
 //   ‹data›/promhive/layout.json   number of shards and their generation                 ‹data›/promhive/log/      the write-ahead log
 //   ‹data›/promhive/shards/       snapshots and chunks of the heads                      ‹data›/‹ULID›/            blocks
 //   ‹data›/promhive/ended/        heads without new samples (ended-heads.ts)
+import type { CollectGarbage } from '../../base/query-memory/account.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../base/memory/memory-budget.ts'
@@ -51,7 +52,7 @@ export type StorageDependencies = Readonly<{
   /** Called when the log is open and the storage workers have begun to recover: from then on, this thread has little to do. */
   onRecovering?: () => void
   /** Runs a full garbage collection in the main thread. */
-  collectGarbage?: () => void
+  collectGarbage?: CollectGarbage
   /** Measures how far the process is below its memory limit; negative above it. */
   freeBytes?: () => number
   /** Set if this node is in a hive. */

@@ -113,6 +113,7 @@ export class MemoryQueue {
   /** To be called now and then: returns the memory of finished queries in the main thread. */
   trim(): void {
     this.#thread.trim()
+    this.#thread.shrinkAfterBurst()
   }
 
   status(): QueryMemoryStatus {

@@ -1,4 +1,5 @@
 // The settings and callbacks of the storage workers (workers.ts).
+import type { CollectGarbage } from '../../base/query-memory/account.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Rng } from '../../base/rng.ts'
@@ -22,7 +23,7 @@ export type WorkersOptions = Readonly<{
   /** `residentBytesMax` and `exemplarsMax` are for all workers together. */
   setup: Omit<WorkerSetup, 'worker' | 'workers' | 'shards' | 'cancelFlags' | 'labelStamps' | 'queryPool'>
   /** Runs a full garbage collection in the main thread. */
-  collectGarbage?: (() => void) | undefined
+  collectGarbage?: CollectGarbage | undefined
   /** Measures how far the process is below its memory limit. */
   freeBytes?: (() => number) | undefined
   workers: number

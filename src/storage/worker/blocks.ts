@@ -94,6 +94,10 @@ export class WorkerBlocks {
     this.#cache.summaries.trim()
   }
 
+  clearCache(): void {
+    this.#cache.clear()
+  }
+
   get(ulid: string): BlockReader | undefined {
     return this.#blocks.get(ulid)
   }

@@ -1,4 +1,5 @@
 // The types that the parts of a storage worker share: its state, and the signature and context of request handlers.
+import type { CollectGarbage } from '../../base/query-memory/account.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { ResponseOf, Operations, RequestOf } from '../shared/operations.ts'
@@ -29,7 +30,7 @@ export type WorkerPorts = Readonly<{
   clock: Clock
   random: Random
   nextTurn?: (task: () => void) => void
-  collectGarbage?: () => void
+  collectGarbage?: CollectGarbage
   bufferBytes?: () => number
 }>
 

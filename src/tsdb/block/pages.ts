@@ -77,6 +77,12 @@ export class PageCache {
     for (const name of names) this.#remove(`${file.id} ${name}`)
     this.buffers.drop(file)
   }
+  /** Drops all pages, decoded values and symbols. Summaries stay, because they take long to make again. */
+  clear(): void {
+    this.#entries.clear()
+    this.#bytes = 0
+    this.symbols.clear()
+  }
   #find(key: number | string): unknown {
     const entry = this.#entries.get(key)
     if (entry !== undefined) entry.used = true

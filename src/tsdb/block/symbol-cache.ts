@@ -14,13 +14,15 @@ export class SymbolCache {
   }
 
   add(map: Map<number, string>, reference: number, text: string): void {
-    if (this.#bytes >= this.#budgetBytes) {
-      for (const other of this.#maps) other.clear()
-      this.#maps.clear()
-      this.#bytes = 0
-    }
+    if (this.#bytes >= this.#budgetBytes) this.clear()
     if (map.size === 0) this.#maps.add(map)
     map.set(reference, text)
     this.#bytes += entryBytes + text.length
+  }
+
+  clear(): void {
+    for (const map of this.#maps) map.clear()
+    this.#maps.clear()
+    this.#bytes = 0
   }
 }

@@ -18,7 +18,9 @@ export type SeriesUnion = Readonly<{
   next: Uint32Array
 }>
 
-const unions = new Map<string, SeriesUnion>()
+/** Null for a small union that was needed only once. Most are of panels that nobody opens again, and take more memory than time. */
+const unions = new Map<string, SeriesUnion | null>()
+const smallEntriesMax = 256
 /** The memory of a union's objects, without their content. */
 const unionBytes = 2048
 const entriesPerReservation = 1024
@@ -29,9 +31,11 @@ export function seriesUnion(sets: readonly PartSet[], reservePeak: ReservePeak):
   if (sets.some(({ selectionId }) => selectionId === undefined)) return buildUnion(sets, reservePeak)
   const key = sets.map(({ selectionId }) => selectionId).join()
   const known = unions.get(key)
-  if (known !== undefined) return known
+  if (known) return known
   const union = buildUnion(sets, reservePeak)
-  return threadCaches.selections.keep(unions, key, union, sizeOf(union))
+  if (known === undefined && union.next.length <= smallEntriesMax) threadCaches.selections.keep(unions, key, null)
+  else threadCaches.selections.keep(unions, key, union, sizeOf(union))
+  return union
 }
 
 function sizeOf({ ids, merged, starts, first, last, next }: SeriesUnion): number {

@@ -14,8 +14,8 @@ function rig(headBytes = 0) {
   const clock = simulatedClock(0)
   const pool = new MemoryPool(newPoolSetup({ queryBytes: 100 * MiB, headBytes }, 1))
   const process = { freeMib: Infinity }
-  const collections = { count: 0 }
-  const queue = new MemoryQueue(new ThreadMemory(pool, () => collections.count++), clock, () => process.freeMib * MiB)
+  const collections = { count: 0, shrink: 0 }
+  const queue = new MemoryQueue(new ThreadMemory(pool, (mode) => collections[mode ?? 'count']++), clock, () => process.freeMib * MiB)
   /** Starts a query that reserves memory, and keeps it until `finish` is called. */
   const start = async (mib, kind = 'client', more = {}) => {
     const query = { state: 'waiting', signal: new Cancel(), finish: async () => {} }
@@ -111,6 +111,23 @@ it('the pool of clients shrinks with the memory that the process has left, down 
   await clock.advance(100)
   expect(query.state).toContain('it needs at least 70 MiB of memory, and one query may use 40 MiB')
   expect(states(await start(40), await start(60, 'rule'))).toEqual(['running', 'running'])
+})
+
+it.each([
+  ['a dashboard', 'client', [70, 70, 0, 0], [2]],
+  ['a dashboard beside a probe', 'client', [4, 70, 4, 4], [2]],
+  ['a dashboard every three minutes', 'client', [70, 0, 0, 70, 0, 0, 70, 0, 0, 70, 0, 0], [1, 11]],
+  ['a few queries', 'client', [5, 0, 0], []],
+  ['rules', 'rule', [70, 0, 0], []],
+])('the minutes in which the heap is shrunk after %s', async (_, kind, queriesByMinute, expected) => {
+  const { start, queue, collections } = rig()
+  const minutes = []
+  for (const [minute, queries] of queriesByMinute.entries()) {
+    for (let i = 0; i < queries; i++) await (await start(0, kind)).finish()
+    queue.trim()
+    if (collections.shrink > minutes.length) minutes.push(minute)
+  }
+  expect(minutes).toEqual(expected)
 })
 
 it('garbage is collected when there is much of it, and the rest when the server trims', async () => {
