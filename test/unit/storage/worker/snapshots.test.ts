@@ -178,6 +178,29 @@ describe('a snapshot in progress', () => {
   })
 })
 
+it('a snapshot may be cancelled in any of its pauses', () => {
+  for (let pauses = 1, isDone = false; !isDone; pauses++) {
+    const { shard, snapshots, jobs, disk, append, start, files, logged } = started()
+    const openFiles = watchOpenFiles(disk)
+    snapshots.now(shard)
+    for (const timeMs of [5, 41, 42, 43, 44]) append(timeMs)
+    jobs.start = (_, steps) => {
+      for (let i = 0; i < pauses; i++) isDone = steps.next().done
+      append(6)
+      steps.return()
+    }
+    start()
+    for (const crashed of afterCrashes(disk)) expect(['1,40,0', '6,44,0']).toContain(found(crashed))
+    snapshots.now(shard)
+    expect([files().length, openFiles(), logged]).toEqual([2, [], []])
+    for (const crashed of afterCrashes(disk)) {
+      const { decisions } = startParts(crashed).shard
+      expect(found(crashed)).toBe('7,44,0')
+      for (const offset of [2, 7]) expect(decisions.read(offset, 7).records[0]).toEqual([offset, [6]])
+    }
+  }
+})
+
 describe('saving a shard', () => {
   it('writes a snapshot only if the state is new', () => {
     const { shard, snapshots, append } = started()
