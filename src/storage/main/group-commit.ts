@@ -5,12 +5,14 @@
 import type { Clock, Timer } from '../../ports/clock.ts'
 
 const waitMsMax = 50
+/** Each flush lowers the peak. Otherwise, after one burst, a busy sender would have to keep the pace of occasional ones. */
+const peakDecay = 0.8
 
 export class GroupCommit {
   readonly #clock: Clock
   readonly #flush: () => void
   #active = 0
-  /** The most concurrent requests since a wait last timed out. */
+  /** The most concurrent requests of the last few flushes. */
   #peak = 0
   #waiting = 0
   #timer: Timer | null = null
@@ -36,6 +38,7 @@ export class GroupCommit {
     this.#timer?.cancel()
     this.#timer = null
     this.#waiting = 0
+    this.#peak *= peakDecay
     this.#flush()
   }
 }

@@ -39,3 +39,14 @@ it('after a burst, a single sender waits at most once', async () => {
   expect(Math.max(...log.durations)).toBe(writeMs + 50)
   expect(log.durations.slice(-2)).toEqual([writeMs, writeMs])
 })
+
+it('after a burst, a busy sender regains its rate beside an occasional one', async () => {
+  const log = openLog()
+  let sent = 0
+  const send = () => void log.write().then(() => (sent++, send()))
+  for (let i = 0; i < 3; i++) void log.write()
+  send()
+  for (let ms = 45; ms < 200 * writeMs; ms += 45) log.clock.after(ms, log.write)
+  await log.clock.advance(200 * writeMs)
+  expect(sent).toBeGreaterThan(190)
+})
