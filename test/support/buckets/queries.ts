@@ -20,6 +20,7 @@ import { promqlFeatures } from '../../../src/promql/features.ts'
 import { overlaid } from '../../../src/promql/leaf/overlay.ts'
 import { notingCoverage } from '../../../src/promql/leaf/windows.ts'
 import { parseExpr } from '../../../src/promql/parse/parse.ts'
+import { stoppingIfSparse } from '../../../src/promql/plan/slicing.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
 import { HistoryWorld } from './history.ts'
@@ -148,7 +149,7 @@ export class QueryWorld extends HistoryWorld {
   async query(
     query: string,
     range: Range,
-    { features, queryBytes = Infinity, rawSamplesMax = 0, ...options } = {},
+    { features, queryBytes = Infinity, rawSamplesMax = 0, maySlice = false, ...options } = {},
   ): Promise<{ answer: Answer; warnings: string[] }> {
     const { history } = this
     const memory = new ThreadMemory(new MemoryPool(newPoolSetup({ queryBytes, headBytes: 0 }, 1)))
@@ -165,7 +166,8 @@ export class QueryWorld extends HistoryWorld {
       rawSamplesMax,
     })
     const request = { query, ...range, form: 'json', samplesMax: 1e9, ...options }
-    const planned = planOf(query, range, features)
+    const whole = planOf(query, range, features)
+    const planned = maySlice ? stoppingIfSparse(whole) : whole
     const budget = new Budget({ samplesMax: request.samplesMax })
     const evaluation = new Evaluation(planned, budget)
     const [hidden, warnings] = [[], []]

@@ -66,3 +66,11 @@ it("after a start at which the bucket is down, responses say that other servers'
   expect((await world.query('orders_total', { startMs: Date.now(), endMs: Date.now(), stepMs: 0 })).warnings).toEqual([])
   await world.history.close()
 })
+
+it('short-lived series are read from a block that was listed after the query had been planned', async () => {
+  const pods = Array.from({ length: 60 }, (_, i) => ({ labels: { __name__: 'busy', pod: `${100 + i}` }, samples: [[i * minute, 1]] }))
+  const world = new QueryWorld()
+  await world.upload('eu a', pods, 0, 4 * hour)
+  const { answer } = await world.query('busy', { startMs: 0, endMs: 3 * hour, stepMs: 1_000 }, { maySlice: true })
+  expect(Object.values(answer).map(({ size }) => size)).toEqual(pods.map(() => 300))
+})
