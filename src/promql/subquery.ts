@@ -1,6 +1,7 @@
 // Applies a range function to the result of a subquery.
 import { counterReset } from '../model/histogram.ts'
 import { withCounterReset } from '../model/histogram-arithmetic.ts'
+import type { Labels } from '../model/labels.ts'
 import { SampleColumns } from '../model/samples.ts'
 import type { Annotations } from './annotations.ts'
 import type { PromqlFeatures } from './ast.ts'
@@ -8,6 +9,7 @@ import type { Budget } from './budget.ts'
 import { RangeRunner } from './functions/range.ts'
 import { traitsOf } from './functions/signatures.ts'
 import type { Node } from './plan/node.ts'
+import { withDistinctSeries } from './series-operations.ts'
 import { moveToSlices, seriesOfSlices, type Slice, type SliceRow } from './sliced-vector.ts'
 import { dropsName, emptyVector, floatSample, histogramSample, nextRow, pushRow, rowHasSamples, startVector } from './vector.ts'
 
@@ -36,15 +38,21 @@ export function subqueryCall(
   }
   if (input.some(({ vector }) => vector.length > 0)) budget.reserve(node.of.grid.steps * rowBytesPerStep)
   const columns = new SampleColumns(16)
+  const moved: Labels[] = []
   for (const { labels, rows } of seriesOfSlices(input, budget)) {
     columns.clear()
     for (const row of rows) appendRow(row, columns)
     const base = nextRow(out, budget)
     const histograms = runner.run(columns, labels, out.values, out.presence, base)
-    if (node.slices !== null) moveToSlices(out, labels, histograms, slices, budget)
-    else if (rowHasSamples(out.presence, base, grid.steps))
-      pushRow(out, labels, histograms, dropsName(rows[0]!.vector, rows[0]!.row) || (drops && delayedNameRemoval))
+    if (!rowHasSamples(out.presence, base, grid.steps)) continue
+    if (node.slices === null) pushRow(out, labels, histograms, dropsName(rows[0]!.vector, rows[0]!.row) || (drops && delayedNameRemoval))
+    else {
+      moveToSlices(out, labels, histograms, slices, budget)
+      moved.push(labels)
+    }
   }
+  // Series that become equal without their names are an error even if they are in different slices
+  if (moved.length > 1) withDistinctSeries({ ...slices[0]!.vector, labels: moved, length: moved.length }, budget, true)
   return { slices, samples: runner.samples }
 }
 

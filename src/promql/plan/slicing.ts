@@ -23,6 +23,8 @@ export function stoppingIfSparse(plan: Plan): Plan {
   const isLong = ({ steps }: Grid): boolean => steps >= sparsityMin * sliceStepsMin
   // With delayed removal of names, labels do not identify a series across slices
   if (plan.features.delayedNameRemoval || !plan.leaves.some(({ leaf }) => isLong(leaf.grid))) return plan
+  // A range function refuses series that differ only in their names even if they never overlap, which no slice would notice
+  if (plan.leaves.some(({ leaf }) => leaf.work.kind === 'range' && !leaf.sameName)) return plan
   if (sliceCount(plan, Infinity) < sparsityMin) return plan
   return { ...plan, leaves: plan.leaves.map((one) => (isLong(one.leaf.grid) ? { ...one, leaf: { ...one.leaf, sparse: 'stop' } } : one)) }
 }

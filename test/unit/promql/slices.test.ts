@@ -71,6 +71,13 @@ it.each(Array.from({ length: process.env['LONG'] === '1' ? 100 : 1 }, (_, i) => 
   }
 })
 
+it('series of a subquery that differ only in their names are refused, also if they are in different slices', () => {
+  const renamed = loaded(['former 1x9', 'latter _x100 1x9'])
+  const run = (query) => runQuery(planned(query, { startMs: 0, endMs: 7_620_000, stepMs: 60_000, slices: 4 }), renamed, budget())
+  expect(() => run('max_over_time((former or latter)[5m:])')).toThrow('same labelset')
+  expect(run('last_over_time((former or latter)[5m:])').value.series).toHaveLength(2)
+})
+
 const many = loaded(Array.from({ length: 120 }, (_, i) => [`brief{pod="${i}"} _x${i + 1} 1`, `lasting{pod="${i}"} 1x120`]).flat())
 
 it.each([
@@ -79,6 +86,7 @@ it.each([
   ['sum(brief)', undefined],
   ['brief{pod=~"1.*"}', undefined],
   ['brief + rate(lasting[1d])', undefined],
+  ['count_over_time({__name__=~"brief|renamed"}[5m])', undefined],
   ['lasting', undefined],
 ])('the first leaf of %s stops with the sparsity %s', (query, expected) => {
   const { leaves } = stoppingIfSparse(planned(query, { startMs: 0, endMs: 7_199_000, stepMs: 1_000 }))
