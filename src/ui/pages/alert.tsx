@@ -9,7 +9,7 @@ import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { useUnit } from '../graphs/use-unit.ts'
 import { valueText } from '../graphs/values.ts'
 import { incidentsApi, areSameLabels, exactClock, hasLabels, incidentLink, inSeconds } from '../incidents/incident-text.ts'
-import { ShortlyBefore } from '../incidents/shortly-before.tsx'
+import { useLater } from '../navigation/later.ts'
 import { go, goTo, useAddress } from '../navigation/address.ts'
 import { AlertDashboards } from '../parts/alert-dashboards.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
@@ -103,6 +103,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
     alert !== undefined && (['Value', valueText(alertValue(alert.value), unit), 'now'] as const),
     sent !== undefined && (['Receiver', receiversOf(sent)] as const),
   ]
+  const ShortlyBefore = useLater(latest !== undefined, async () => (await import('../incidents/shortly-before.tsx')).ShortlyBefore)
   const side = (
     <>
       <Card title="Who was notified">
@@ -113,7 +114,7 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
           incidentId={latest?.id}
         />
       </Card>
-      {latest !== undefined && (
+      {latest !== undefined && ShortlyBefore && (
         <Card title="Shortly before">
           <ShortlyBefore incident={latest} now={now} />
         </Card>
