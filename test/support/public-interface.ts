@@ -91,12 +91,11 @@ async function serverItems(root, command, has) {
 export async function publicInterface(root) {
   const has = (path) => existsSync(join(root, path))
   const servers = ['serve', 'alertmanager', 'pushgateway'].filter((command) => has(`src/cli/${command}`))
-  const commands = ['tool', 'amtool', 'sim', 'chaos', 'init', 'add', 'completion'].filter((command) => has(`src/cli/${command}`))
+  const commands = ['tool', 'amtool', 'sim', 'chaos', 'init', 'add', 'completion', 'try'].filter((command) => has(`src/cli/${command}`))
   if (has('src/cli/tool/cluster.ts')) commands.push('cluster')
   if (has('src/cli/add')) commands.push('remove')
-  const found = await Promise.all([
-    ...servers.map((command) => serverItems(root, command, has)),
-    ...commands.map((command) => commandItems(root, command)),
-  ])
-  return new Set([...found.flat(), ...packageItems(root), ...metricsInSources(root)])
+  // All of them load their sources. On a small machine, the commands would delay the servers beyond their time to start
+  const ofServers = await Promise.all(servers.map((command) => serverItems(root, command, has)))
+  const ofCommands = await Promise.all(commands.map((command) => commandItems(root, command)))
+  return new Set([...ofServers.flat(), ...ofCommands.flat(), ...packageItems(root), ...metricsInSources(root)])
 }
