@@ -1,9 +1,13 @@
 // People pass a report on, and errors and labels may quote URLs that have a password or a token.
 import type { Comparison } from '../../protocols/http/trial.ts'
+import { withoutCredentials } from '../model/net/url.ts'
+
+/** As in the address of a database, which has no scheme. An image with a tag and a digest looks similar. */
+const bareCredentials = /(?<=^|[\s"])[\w.-]+:(?!\/\/)[^\s"]+@(?!sha\d+:)(?=[\w[])/g
 
 /** Removes the credentials and parameters of all URLs in a text. */
 export function withoutSecrets(text: string): string {
-  return text.replace(/(?<=:\/\/)[^\s"]+/g, (rest) => rest.replace(/^[^/]*@/, '').replace(/\?.*/, '?…'))
+  return text.replace(/(?<=:)\/\/[^\s"]+/g, (url) => withoutCredentials(url).replace(/\?.*/, '?…')).replace(bareCredentials, '')
 }
 
 /** A link whose query quotes such a URL leads to the empty query page instead. */

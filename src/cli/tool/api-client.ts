@@ -1,4 +1,5 @@
 // A client for the query API of a server, like client_golang's api/prometheus/v1, which promtool uses.
+import { unescape } from 'node:querystring'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
@@ -6,6 +7,7 @@ import { parseRfc3339 } from '../../api/prometheus/time-text.ts'
 import { parseHttpClientConfig } from '../../config/http-client-file.ts'
 import { printProblem } from '../../schema/problem.ts'
 import { defaultHttpClientOptions, type HttpClientOptions } from '../../model/http-options.ts'
+import { redactUrl } from '../../model/net/url.ts'
 import { parseGoFloat } from '../../model/number-text.ts'
 import type { Http, HttpClient, HttpResponse } from '../../ports/http.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
@@ -115,7 +117,10 @@ export function completed(server: GivenServer, io: Pick<CheckIo, 'readFile'>): G
 export function serverOf(server: GivenServer, io: Pick<CheckIo, 'readFile'>): { base: string; options: HttpClientOptions } {
   const { url, httpConfigFile } = completed(server, io)
   const parsed = parseHttpUrl(url)
-  if (parsed === null) throw new PromhiveError('CONFIG_INVALID', `cannot use ${JSON.stringify(server.url)}: it is not a URL`)
+  if (parsed === null) {
+    const advice = url.includes('@') ? '. In a password, write / as %2F, ? as %3F and # as %23' : ''
+    throw new PromhiveError('CONFIG_INVALID', `cannot use ${JSON.stringify(redactUrl(server.url))}: it is not a URL${advice}`)
+  }
   let options = defaultHttpClientOptions
   if (httpConfigFile !== '') {
     if (parsed.username !== '') {
@@ -125,7 +130,7 @@ export function serverOf(server: GivenServer, io: Pick<CheckIo, 'readFile'>): { 
     if (file.options === null) throw new PromhiveError('CONFIG_INVALID', file.problems.map(printProblem).join('\n'))
     options = file.options
   } else if (parsed.username !== '') {
-    const [username, password] = [decodeURIComponent(parsed.username), decodeURIComponent(parsed.password)]
+    const [username, password] = [unescape(parsed.username), unescape(parsed.password)]
     options = { ...options, basicAuth: { username, usernameFile: '', password, passwordFile: '' } }
   }
   return { base: `${parsed.origin}${parsed.pathname}`.replace(/\/+$/, ''), options }

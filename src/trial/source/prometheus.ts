@@ -6,7 +6,6 @@ import { PromhiveError } from '../../base/errors.ts'
 import { jsonOrNull, recordOf, textOf } from '../../dashboards/json.ts'
 import { parseDuration } from '../../model/duration.ts'
 import { labelPairs, labelsFromObject, type Labels } from '../../model/labels.ts'
-import { withoutCredentials } from '../../model/net/url.ts'
 import type { HttpClient } from '../../ports/http.ts'
 
 export type ApiParameters = Readonly<Record<string, string | readonly string[]>>
@@ -29,7 +28,7 @@ const bodyBytesMax = 64 << 20
 const formLengthMax = 4_000
 
 export class Prometheus {
-  /** May have credentials. */
+  /** Has no credentials: the client adds them. */
   readonly url: string
   readonly client: HttpClient
 
@@ -54,7 +53,7 @@ export class Prometheus {
     if (envelope['status'] === 'success') return envelope['data'] as T
     const why = textOf(envelope['error'])
     if (why !== '' && (status === 400 || status === 422)) throw new PromhiveError('PROMQL_EXECUTION', why)
-    throw new PromhiveError('UNAVAILABLE', `cannot read ${withoutCredentials(url)}: status ${status}. ${why || adviceFor(status)}`.trim())
+    throw new PromhiveError('UNAVAILABLE', `cannot read ${url}: status ${status}. ${why || adviceFor(status)}`.trim())
   }
 
   /** The time on Prometheus' clock. */

@@ -1,5 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest'
 import { PromhiveError } from '../../../src/base/errors.ts'
+import { serverOf } from '../../../src/cli/tool/api-client.ts'
 import { confinedAlertmanager, confinedServer } from '../../../src/trial/confinement.ts'
 import { divideArguments } from '../../../src/trial/flags.ts'
 import { withoutSecrets } from '../../../src/trial/secrets.ts'
@@ -64,6 +65,15 @@ it('divides flags in all their forms', () => {
 
 it('removes the secrets of URLs', () => {
   expect(withoutSecrets('Get "http://me:p@ss@a/b?token=x": refused by redis://:pw@c')).toBe('Get "http://a/b?…": refused by redis://c')
+  expect(withoutSecrets('amqp://me:p/w@a {instance="me:pw@tcp(b:3306)/"} me:pw@c:5432')).toBe('amqp://a {instance="tcp(b:3306)/"} c:5432')
+  for (const text of ['{image="app:1@sha256:ab"}', 'job:up @ 5', 'http://a:80/@me', 'me@a']) expect(withoutSecrets(text)).toBe(text)
+})
+
+it('takes a password with a percent sign, and does not quote one that breaks the URL', () => {
+  const open = (url) => serverOf({ url, httpConfigFile: '', headers: { authorization: '' } }, {})
+  expect(open('http://me:1%x%2F@a').options.basicAuth.password).toBe('1%x/')
+  for (const url of ['http://me:p/w@a', 'me:p#w@a', 'me:p?w@a'])
+    expect(() => open(url)).toThrow('me:xxxxx@a": it is not a URL. In a password')
 })
 
 it('sends two requests at a time, and pauses after slow ones', async () => {
