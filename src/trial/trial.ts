@@ -6,7 +6,6 @@ import { Cancel } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import { metricNameLabel, printSeries } from '../model/labels.ts'
 import { equals } from '../model/matcher.ts'
-import { withoutCredentials } from '../model/net/url.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
 import type { QueryService } from '../query/query-service.ts'
@@ -102,7 +101,7 @@ export class Trial {
       all.map((one) => ({ ...one, name: withoutSecrets(one.name), detail: withoutSecrets(one.detail) }))
     const exhausted = samples.count >= samples.max ? ['The trial reads no more samples from Prometheus: raise --max-samples.'] : []
     return {
-      prometheus: { url: withoutCredentials(prometheus.url), version: this.#facts.version },
+      prometheus: { url: prometheus.url, version: this.#facts.version },
       scrapes,
       progress: this.#progress,
       problems: [...this.#problems.values(), ...exhausted].map(withoutSecrets),
@@ -208,7 +207,10 @@ export class Trial {
 
   async #compareAlerts(): Promise<void> {
     const { prometheus, backend, clock } = this.#deps
-    const theirs = await readAlerts(prometheus)
+    const theirs = await readAlerts(prometheus).catch((thrown: unknown) => {
+      this.#alerts.noteOutage()
+      throw thrown
+    })
     const groups = await backend.rules.groups()
     const ours = groups.flatMap(({ rules }) => rules.flatMap((rule) => (rule.kind === 'alerting' ? rule.alerts : [])))
     this.#alerts.check(ours, theirs, alertContext(groups, this.#ownTargets, this.#facts), clock.nowMs())

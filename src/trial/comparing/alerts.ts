@@ -13,6 +13,8 @@ type Episode = {
   /** The start of the unexplained part of the present mismatch, and the length of all of it. */
   mismatchSinceMs: number | null
   mismatchMs: number
+  /** Explains every further mismatch of the episode; '' if nothing does. */
+  lastingDoubt: string
   /** Null while nothing speaks against equality. */
   outcome: Outcome | null
 }
@@ -23,24 +25,45 @@ export type AlertContext = Readonly<{
   handicap: (labels: Labels) => string
 }>
 
+/** From the last response of Prometheus before it to the first one after it. */
+type Outage = Readonly<{ fromMs: number; untilMs: number }>
+/** `unseenMs` has passed since the previous check. */
+type Check = Readonly<{ nowMs: number; unseenMs: number; outages: readonly Outage[] }>
+
 const endedMax = 2_000
+const outagesMax = 100
 
 export class AlertComparison {
   readonly #open = new Map<string, Episode>()
   readonly #ended: Comparison[] = []
+  readonly #outages: Outage[] = []
   #checkedMs: number | null = null
+  #isUnreachable = false
+
+  noteOutage(): void {
+    this.#isUnreachable = true
+  }
 
   check(ours: readonly AlertStatus[], theirs: readonly AlertStatus[], context: AlertContext, nowMs: number): void {
     const unseenMs = nowMs - (this.#checkedMs ?? nowMs)
     this.#checkedMs = nowMs
+    if (this.#isUnreachable && this.#outages.push({ fromMs: nowMs - unseenMs, untilMs: nowMs }) > outagesMax) this.#outages.shift()
+    this.#isUnreachable = false
     // Two rules may have alerts with the same labels. The firing one counts
     const sides = [ours, theirs].map((all) => new Map([...all, ...all.filter(isFiring)].map((alert) => [labelsKey(alert.labels), alert])))
     for (const { labels } of [...ours, ...theirs].filter(isFiring))
       if (!this.#open.has(labelsKey(labels)))
-        this.#open.set(labelsKey(labels), { labels, sides: [null, null], mismatchSinceMs: null, mismatchMs: 0, outcome: null })
+        this.#open.set(labelsKey(labels), {
+          labels,
+          sides: [null, null],
+          mismatchSinceMs: null,
+          mismatchMs: 0,
+          lastingDoubt: '',
+          outcome: null,
+        })
     for (const [key, episode] of this.#open) {
       const [own, other] = sides.map((side) => side.get(key))
-      advance(episode, [own, other], context, { nowMs, unseenMs })
+      advance(episode, [own, other], context, { nowMs, unseenMs, outages: this.#outages })
       if (!isFiring(own) && !isFiring(other)) this.#end(key, episode)
     }
   }
@@ -64,13 +87,8 @@ export class AlertComparison {
 
 const isFiring = (alert: AlertStatus | undefined): boolean => alert?.state === 'firing'
 
-/** `unseenMs` has passed since the previous check. */
-function advance(
-  episode: Episode,
-  [own, other]: readonly (AlertStatus | undefined)[],
-  context: AlertContext,
-  { nowMs, unseenMs }: Readonly<{ nowMs: number; unseenMs: number }>,
-): void {
+function advance(episode: Episode, [own, other]: readonly (AlertStatus | undefined)[], context: AlertContext, check: Check): void {
+  const { nowMs, unseenMs, outages } = check
   const { labels, sides } = episode
   const toleranceMs = context.toleranceMs(labels)
   const hasGap = unseenMs > toleranceMs / 2
@@ -80,19 +98,28 @@ function advance(
     if (hasGap) episode.outcome ??= notCompared('It changed while Prometheus was slow or unreachable.')
   }
   const isMismatch = isFiring(own) !== isFiring(other)
-  const beganApart = own !== undefined && other !== undefined && Math.abs(own.activeAtMs - other.activeAtMs) > toleranceMs / 2
+  episode.mismatchMs = isMismatch ? episode.mismatchMs + unseenMs : 0
+  const areApart = (aMs = 0, bMs = 0): boolean => aMs > 0 && bMs > 0 && Math.abs(aMs - bMs) > toleranceMs / 2
+  if (areApart(own?.keepFiringSinceMs, other?.keepFiringSinceMs))
+    episode.lastingDoubt = 'Its keep_firing_for began at different times, as when that was before the trial.'
+  const beginningsMs = [nowMs - episode.mismatchMs, own?.activeAtMs ?? 0, other?.activeAtMs ?? 0]
   const doubt = !isMismatch
     ? ''
-    : beganApart
-      ? 'It is active in both, but its "for" began at different times, as after a gap in the samples.'
-      : context.handicap(labels)
+    : areApart(own?.activeAtMs, other?.activeAtMs)
+      ? 'It is active in both, but its "for" began at different times, as after a late or missing scrape.'
+      : episode.lastingDoubt || outageDoubt(beginningsMs, outages, toleranceMs) || context.handicap(labels)
   // A doubt that passes within the tolerance, as at the start, leaves the alert equal
-  episode.mismatchMs = isMismatch ? episode.mismatchMs + unseenMs : 0
   if (episode.mismatchMs > toleranceMs) episode.outcome ??= notCompared(doubt || 'A part of the mismatch may be due to the trial.')
   // Only a mismatch that is watched throughout, and has no explanation, becomes a difference
   if (!isMismatch) episode.mismatchSinceMs = null
   else if (episode.mismatchSinceMs === null || hasGap || doubt !== '') episode.mismatchSinceMs = nowMs
   else if (nowMs - episode.mismatchSinceMs > toleranceMs) episode.outcome = { verdict: 'different', detail: '' }
+}
+
+/** Only the trial has the samples of an outage, and a rule reads them for as long as its window lasts. */
+function outageDoubt(beginningsMs: readonly number[], outages: readonly Outage[], toleranceMs: number): string {
+  const isNear = outages.some(({ fromMs, untilMs }) => beginningsMs.some((ms) => ms >= fromMs && ms <= untilMs + toleranceMs))
+  return isNear ? 'The mismatch follows an outage of Prometheus, which may lack the samples of that time.' : ''
 }
 
 function comparisonOf({ labels, sides, mismatchSinceMs, outcome }: Episode): Comparison {

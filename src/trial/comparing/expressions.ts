@@ -3,6 +3,7 @@ import { trialPath, type Outcome } from '../../../protocols/http/trial.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Expr, PromqlFeatures } from '../../promql/ast.ts'
 import { printExpr } from '../../promql/print.ts'
+import { nodesOf } from '../../promql/walk.ts'
 import { readExpression, selectorsOf } from '../../rules/expression.ts'
 import { isBefore } from '../source/prometheus.ts'
 import { hasCode } from '../source/samples.ts'
@@ -49,7 +50,7 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
     return operand === null ? notCompared('Neither finds any data.') : compare(printExpr(operand), range, engines)
   }
   if (firstDifference(ours, pointsOf(await engines.ours(query, range))) !== null) return notCompared('Its samples were still arriving.')
-  const known = await knownCause(expr, range, engines)
+  const known = (await magnifiedRounding(expr, range, engines).catch(() => null)) ?? (await knownCause(expr, range, engines))
   const detail = known === null ? difference.text : `${known.detail} ${difference.text}`
   return { verdict: known?.verdict ?? 'different', detail, links: resultLinks(query, difference.timeMs) }
 }
@@ -58,6 +59,19 @@ function filteredOperand(expr: Expr): Expr | null {
   if (expr.kind === 'paren') return filteredOperand(expr.expr)
   if (expr.kind !== 'binary' || !['==', '!=', '>', '<', '>=', '<=', 'and', 'or', 'unless'].includes(expr.op)) return null
   return [expr.left, expr.right].find((side) => selectorsOf(side).length > 0) ?? null
+}
+
+/** A subtraction of similar values, as in `x - avg_over_time(x[1h])`, turns their last digits into the first ones of the result. */
+async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines): Promise<Outcome | null> {
+  const subtractions = (root: Expr) => nodesOf(root).flatMap((node) => (node.kind === 'binary' && node.op === '-' ? [node] : []))
+  const operands = subtractions(expr).flatMap(({ left, right }) => [left, right].filter((side) => subtractions(side).length === 0))
+  let isRounded = false
+  for (const query of new Set(operands.map((operand) => printExpr(operand)))) {
+    const [ours, theirs] = [pointsOf(await engines.ours(query, range)), pointsOf(await engines.theirs(query, range))]
+    if (firstDifference(ours, theirs) !== null) return null
+    isRounded ||= firstDifference(ours, theirs, (a, b) => JSON.stringify(a) === JSON.stringify(b)) !== null
+  }
+  return isRounded ? notCompared('It subtracts values that differ only by rounding, which can magnify that.') : null
 }
 
 /** The rewrites add up, because several changes may affect one expression. */

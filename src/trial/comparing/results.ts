@@ -25,12 +25,12 @@ export function pointsOf(data: unknown): Points {
 }
 
 /** Null if the results are equal. */
-export function firstDifference(ours: Points, theirs: Points): Readonly<{ timeMs: number; text: string }> | null {
+export function firstDifference(ours: Points, theirs: Points, isEqual = isSame): Readonly<{ timeMs: number; text: string }> | null {
   for (const series of new Set([...ours.keys(), ...theirs.keys()])) {
     const [own, other] = [ours.get(series), theirs.get(series)]
     for (const timeMs of new Set([...(own?.keys() ?? []), ...(other?.keys() ?? [])])) {
       const [a, b] = [own?.get(timeMs), other?.get(timeMs)]
-      if (!isSame(a, b)) return { timeMs, text: `${series} is ${shown(a)} in Promhive, and ${shown(b)} in Prometheus.` }
+      if (!isEqual(a, b)) return { timeMs, text: `${series} is ${shown(a)} in Promhive, and ${shown(b)} in Prometheus.` }
     }
   }
   return null

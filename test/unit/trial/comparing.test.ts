@@ -30,7 +30,11 @@ const failing = (code) => () => {
   throw new PromhiveError(code, 'no')
 }
 const unfiltered = (value) => (query) => (query === 'a' ? value : null)
+const subtraction = (b, result) => (query) => ({ a: '1798758496', b })[query] ?? result
 it.each([
+  ['magnified rounding', 'a - b', '3.1.0', subtraction('1798758476.0000002', '19.9999998'), subtraction('1798758476', '20'), 'unknown'],
+  ['another operand', 'a - b', '3.1.0', subtraction('1798758477', '19'), subtraction('1798758476', '20'), 'different'],
+  ['a wrong subtraction', 'a - b', '3.1.0', subtraction('1798758476', '19'), subtraction('1798758476', '20'), 'different'],
   ['no data', 'a > 5', '3.1.0', () => null, () => null, 'unknown'],
   ['a quiet alert', 'a > 5', '3.1.0', unfiltered('1'), unfiltered('1'), 'equal'],
   ['a quiet alert with other values', 'a > 5', '3.1.0', unfiltered('1'), unfiltered('2'), 'different'],
@@ -51,7 +55,8 @@ it.each([
 })
 
 describe('with a check every 10 s', () => {
-  // F: firing, p: pending, l: pending since later, ?: no response
+  // F: firing, p: pending, l: pending since later, ?: slow, !: down, O: firing, active since the second check,
+  // K: kept firing, L: kept firing since later
   it.each([
     ['.FFFF..', '..FFFF.', 'equal'],
     ['.F.....', '.......', 'unknown'],
@@ -64,13 +69,22 @@ describe('with a check every 10 s', () => {
     ['FFFFFFF', '.????.F', 'unknown'],
     ['FFFFFF.', 'F.????.', 'unknown'],
     ['F.llll..', 'FFFFFFF.', 'unknown'],
+    ['.FFFFFFFF', '.!!......', 'unknown'],
+    ['.FFFFFFFF', '.??......', 'different'],
+    ['.......OOOOO', '.!..........', 'unknown'],
+    ['.......FFFFF', '.!..........', 'different'],
+    ['FFFFFFFFF', 'F!F......', 'unknown'],
+    ['LLLLLLL', 'KK.....', 'unknown'],
+    ['KKKKKKK', 'KK.....', 'different'],
     ['Fl.....', 'FFFFFFF', 'different'],
   ])('the alerts %s and %s are %s', (ours, theirs, verdict) => {
     const comparison = new AlertComparison()
+    const times = (mark) => ({ activeAtMs: { l: 1e6, O: 20_000 }[mark] ?? 1, keepFiringSinceMs: { K: 1, L: 1e6 }[mark] ?? 0 })
     const alerts = (mark) =>
-      mark === '.' ? [] : [{ labels: ['alertname', 'A'], state: mark === 'F' ? 'firing' : 'pending', activeAtMs: mark === 'l' ? 1e6 : 0 }]
+      mark === '.' ? [] : [{ labels: ['alertname', 'A'], state: 'pl'.includes(mark) ? 'pending' : 'firing', ...times(mark) }]
     for (let i = 0; i < ours.length; i++)
-      if (theirs[i] !== '?')
+      if (theirs[i] === '!') comparison.noteOutage()
+      else if (theirs[i] !== '?')
         comparison.check(alerts(ours[i]), alerts(theirs[i]), { toleranceMs: () => 25_000, handicap: () => '' }, (i + 1) * 10_000)
     expect(comparison.list().map((one) => one.verdict)).toEqual([verdict])
   })
