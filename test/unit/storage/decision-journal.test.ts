@@ -72,5 +72,5 @@ it.each([
   for (let step = steps.next(true); !step.done; step = steps.next(true)) await step.value()
   journal.save()
   const reader = new DecisionReader(async (_, from) => journal.read(from, 2), 0)
-  expect([disk.list('/s'), ...(await reader.of(1)), ...(await reader.of(2))]).toEqual([files, 1, 2])
+  expect([disk.list('/s'), String(await reader.of(1)), String(await reader.of(2))]).toEqual([files, '1', '2'])
 })

@@ -46,7 +46,7 @@ it('after a burst, a busy sender regains its rate beside an occasional one', asy
   const send = () => void log.write().then(() => (sent++, send()))
   for (let i = 0; i < 3; i++) void log.write()
   send()
-  for (let ms = 45; ms < 200 * writeMs; ms += 45) log.clock.after(ms, log.write)
+  for (let ms = 45; ms < 200 * writeMs; ms += 45) log.clock.after(ms, () => void log.write())
   await log.clock.advance(200 * writeMs)
   expect(sent).toBeGreaterThan(190)
 })
