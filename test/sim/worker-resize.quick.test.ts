@@ -224,16 +224,20 @@ it.each(['within minutes', 'at a restart'])('adds workers for a slow query, and 
   expect(workers.count).toBe(8)
 
   if (when === 'at a restart') world.crash()
-  else await world.clock.advance(idleMs.queries.first + 70_000)
+  else await world.clock.advance(idleMs.bursts.first + 70_000)
   expect((when === 'at a restart' ? await world.open() : storage).workers.count).toBe(1)
 })
 
-it('adds workers for slow records, starts with them next time, and gives them back when they have long been idle', async () => {
+it('adds workers for repeated backlogs, starts with them next time, and gives them back when they have long been idle', async () => {
   const { world, storage, workers } = await begin()
   startScaling(storage)
-  world.clock.after(1_600, workers.load.begin(0, 'records'))
-  await world.clock.advance(3_000)
-  expect(workers.count).toBe(8)
+  for (const [waitMs, count] of [[idleMs.bursts.first + 70_000, 1], [0, 8]]) {
+    world.clock.after(1_600, workers.load.begin(0, 'records'))
+    await world.clock.advance(3_000)
+    expect(workers.count).toBe(8)
+    await world.clock.advance(waitMs)
+    expect(workers.count).toBe(count)
+  } // prettier-ignore
 
   const { first } = idleMs.ingestion
   for (const [waitMs, count] of [[first - 120_000, 8], [first + 120_000, 1], [0, 1]]) {

@@ -2,7 +2,7 @@
 // one until series, waiting queries or a backlog of records call for more.
 //
 // The number rises at once, and falls after a time without need. That time doubles whenever a reduction turns out too early. It is short
-// for queries, which come in bursts, and long for series and records, which tend to stay.
+// for bursts, such as queries or the first scrapes after a start, and long for series and for backlogs of records that come again.
 import type { LoadWindow } from './worker-load.ts'
 
 /** Up to this number of series, one worker keeps up, and starts within about a second. */
@@ -18,9 +18,11 @@ const saturatedShare = 0.8
 const slowMs = { query: 1_000, records: 200 }
 /** Workers stay while they have at least this share of the work or the series that would add them. */
 const keptShare = 0.5
+/** Backlogs within this time after the first one are the same burst. */
+const burstMs = 60_000
 export const idleMs = {
   ingestion: { first: 30 * 60_000, max: 8 * 3_600_000 },
-  queries: { first: 3 * 60_000, max: 12 * 60_000 },
+  bursts: { first: 3 * 60_000, max: 12 * 60_000 },
 }
 
 export type WorkerLimits = Readonly<{ workersMax: number; shards: number; cores: number }>
@@ -45,16 +47,17 @@ export class WorkerDemand {
   /** The cause of the last change of `wanted`. */
   reason: 'series' | 'load' | 'idle' = 'idle'
   readonly #ingestion: Need
-  readonly #queries: Need
+  readonly #bursts: Need
+  #firstBacklogMs = Infinity
 
   constructor(workers: number, nowMs: number) {
     this.#ingestion = new Need(workers, idleMs.ingestion, nowMs)
-    this.#queries = new Need(1, idleMs.queries, nowMs)
+    this.#bursts = new Need(1, idleMs.bursts, nowMs)
   }
 
   /** The number of workers that the node should have. */
   get wanted(): number {
-    return Math.max(this.#ingestion.workers, this.#queries.workers)
+    return Math.max(this.#ingestion.workers, this.#bursts.workers)
   }
 
   /** The number that it should start with next time. */
@@ -69,9 +72,11 @@ export class WorkerDemand {
     const hasIdleCore = cores < limits.cores - 0.5
     const isShort = running >= workers * saturatedShare && (slowestMs.query >= slowMs.query || slowestMs.records >= slowMs.records)
     // Records that only wait behind a query take less time than that query
-    const cause = slowestMs.records > slowestMs.query ? this.#ingestion : this.#queries
+    const isBacklog = isShort && slowestMs.records > slowestMs.query
+    if (isBacklog) this.#firstBacklogMs = Math.min(this.#firstBacklogMs, nowMs)
+    const cause = isBacklog && nowMs - this.#firstBacklogMs > burstMs ? this.#ingestion : this.#bursts
     if (isShort && hasIdleCore && cause.raise(usefulWorkers(Infinity, limits), nowMs)) this.reason = 'load'
-    for (const need of [this.#ingestion, this.#queries]) need.keep(isShort ? workers : workersForLoad(running, limits), nowMs)
+    for (const need of [this.#ingestion, this.#bursts]) need.keep(isShort ? workers : workersForLoad(running, limits), nowMs)
   }
 
   /** Must be called regularly, because it also reduces `wanted`. */
@@ -79,7 +84,7 @@ export class WorkerDemand {
     const before = this.wanted
     this.#ingestion.raise(workersForSeries(series, limits), nowMs)
     this.#ingestion.keep(workersForSeries(series / keptShare, limits), nowMs)
-    for (const need of [this.#ingestion, this.#queries]) need.reduceIfIdle(nowMs)
+    for (const need of [this.#ingestion, this.#bursts]) need.reduceIfIdle(nowMs)
     if (this.wanted !== before) this.reason = this.wanted > before ? 'series' : 'idle'
   }
 }

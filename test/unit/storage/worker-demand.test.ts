@@ -69,7 +69,7 @@ const every = (minutes, window) => (minute, workers) =>
   minute % minutes === 0 && { ...window, busy: Math.min(workers, 4), cores: Math.min(workers, 4) }
 
 it.each([
-  ['a backlog every hour', every(60, backlog), [[0, 8], [30, 1], [60, 8]]],
+  ['a backlog every hour', every(60, backlog), [[0, 8], [3, 1], [60, 8], [90, 1], [120, 8]]],
   ['a heavy rule every five minutes', every(5, heavyQuery), [[0, 8], [3, 1], [5, 8]]],
 ])('%s does not make the number flap', (_, loadAt, expected) => {
   expect(changes(() => 1_000, loadAt)).toEqual(expected)
@@ -82,12 +82,18 @@ it('a heavy query every hour has its workers for three minutes each time', () =>
 it.each([
   ['a heavy query', heavyQuery, 1],
   ['records that wait behind a query', { ...heavyQuery, slowestMs: { query: 700, records: 300 } }, 1],
-  ['a backlog', backlog, 8],
+  ['the first backlog', backlog, 1],
 ])('the next start after %s', (_, window, expected) => {
   const demand = new WorkerDemand(1, 0)
   demand.noteLoad(window, 1, eightCores, 0)
   expect([demand.wanted, demand.wantedAtStart]).toEqual([8, expected])
 })
+
+it.each([[60_000, 1], [61_000, 8]])('the next start after a second backlog %i ms later', (laterMs, expected) => {
+  const demand = new WorkerDemand(1, 0)
+  for (const nowMs of [0, laterMs]) demand.noteLoad(backlog, 1, eightCores, nowMs)
+  expect(demand.wantedAtStart).toBe(expected)
+}) // prettier-ignore
 
 it('a steady load keeps the workers that it needs, with a reserve', () => {
   const loadAt = (minute) => (minute === 0 ? heavyQuery : { busy: 0.9, cores: 1.2, slowestMs: { query: 50, records: 5 } })
