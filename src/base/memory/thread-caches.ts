@@ -36,7 +36,7 @@ export class CacheAllowance {
 
 const usualBytes = { compiled: 16 << 20, results: 16 << 20, selections: 8 << 20, spare: 64 << 20 }
 /** The runtime's share of the budget includes this much, which the rules and dashboards of a small server need. */
-const leastBytes = { compiled: 3 << 20, results: 1 << 20, selections: 2 << 20, spare: 1 << 20 }
+const leastBytes = { compiled: 3 << 20, results: 1 << 20, selections: 512 << 10, spare: 1 << 20 }
 
 export const threadCaches = {
   /** Syntax trees, matchers and regular expressions. */
