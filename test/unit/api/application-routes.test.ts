@@ -1,7 +1,7 @@
 // What the web application asks beyond Prometheus' API, and who may change things from a browser.
 import { readdirSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { pagesOfAlertmanager, pagesOfPrometheus } from '../../../protocols/http/pages.ts'
+import { pagesOfAlertmanager, pagesOfPrometheus, pagesOfTrial } from '../../../protocols/http/pages.ts'
 import { plain } from '../../../src/api/edge/envelope.ts'
 import { startRig, type Rig } from '../../support/fake-api-backend.ts'
 
@@ -152,7 +152,7 @@ it('counts nodes of a hive that cannot be heard, but not those that left', async
 it('serves every page of the web application when it is loaded again', async () => {
   const names = Object.keys(pagesOfPrometheus)
   const files = readdirSync(new URL('../../../src/ui/pages', import.meta.url)).filter((name) => name.endsWith('.tsx'))
-  const shown = [...Object.entries(pagesOfPrometheus), ...Object.entries(pagesOfAlertmanager)].map(
+  const shown = [...Object.entries(pagesOfPrometheus), ...Object.entries(pagesOfAlertmanager), ...Object.entries(pagesOfTrial)].map(
     ([name, { file }]) => `${file ?? name}.tsx`,
   )
   expect(files).toEqual([...new Set(shown)].sort())
