@@ -232,8 +232,8 @@ it('adds workers for repeated backlogs, starts with them next time, and gives th
   const { world, storage, workers } = await begin()
   startScaling(storage)
   for (const [waitMs, count] of [[idleMs.bursts.first + 70_000, 1], [0, 8]]) {
-    world.clock.after(1_600, workers.load.begin(0, 'records'))
-    await world.clock.advance(3_000)
+    world.clock.after(6_100, workers.load.begin(0, 'records'))
+    await world.clock.advance(7_500)
     expect(workers.count).toBe(8)
     await world.clock.advance(waitMs)
     expect(workers.count).toBe(count)

@@ -2,7 +2,7 @@
 // one until series, waiting queries or a backlog of records call for more.
 //
 // The number rises at once, and falls after a time without need. That time doubles whenever a reduction turns out too early. It is short
-// for bursts, such as queries or the first scrapes after a start, and long for series and for backlogs of records that come again.
+// for bursts, such as queries or a backfill, and long for series and for backlogs of records that come again.
 import type { LoadWindow } from './worker-load.ts'
 
 /** Up to this number of series, one worker keeps up, and starts within about a second. */
@@ -18,6 +18,8 @@ const saturatedShare = 0.8
 const slowMs = { query: 1_000, records: 200 }
 /** Workers stay while they have at least this share of the work or the series that would add them. */
 const keptShare = 0.5
+/** The first scrapes create all series with code that is not optimized yet. So the first few windows with a backlog are ignored. */
+export const coldBacklogsMax = 3
 /** Backlogs within this time after the first one are the same burst. */
 const burstMs = 60_000
 export const idleMs = {
@@ -48,6 +50,7 @@ export class WorkerDemand {
   reason: 'series' | 'load' | 'idle' = 'idle'
   readonly #ingestion: Need
   readonly #bursts: Need
+  #backlogs = 0
   #firstBacklogMs = Infinity
 
   constructor(workers: number, nowMs: number) {
@@ -73,6 +76,7 @@ export class WorkerDemand {
     const isShort = running >= workers * saturatedShare && (slowestMs.query >= slowMs.query || slowestMs.records >= slowMs.records)
     // Records that only wait behind a query take less time than that query
     const isBacklog = isShort && slowestMs.records > slowestMs.query
+    if (isBacklog && ++this.#backlogs <= coldBacklogsMax) return
     if (isBacklog) this.#firstBacklogMs = Math.min(this.#firstBacklogMs, nowMs)
     const cause = isBacklog && nowMs - this.#firstBacklogMs > burstMs ? this.#ingestion : this.#bursts
     if (isShort && hasIdleCore && cause.raise(usefulWorkers(Infinity, limits), nowMs)) this.reason = 'load'

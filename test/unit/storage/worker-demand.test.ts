@@ -1,11 +1,19 @@
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { idleMs, usefulWorkers, WorkerDemand, workersForSeries } from '../../../src/storage/main/worker-demand.ts'
+import { coldBacklogsMax, idleMs, usefulWorkers, WorkerDemand, workersForSeries } from '../../../src/storage/main/worker-demand.ts'
 import { loadWindowMs, WorkerLoad } from '../../../src/storage/main/worker-load.ts'
 
 const eightCores = { workersMax: 8, shards: 8, cores: 8 }
 const heavyQuery = { busy: 1, cores: 1.1, slowestMs: { query: 1_500, records: 0 } }
 const backlog = { ...heavyQuery, slowestMs: { query: 0, records: 250 } }
+
+function warmDemand() {
+  const demand = new WorkerDemand(1, 0)
+  for (let i = 0; i < coldBacklogsMax; i++) demand.noteLoad(backlog, 1, eightCores, 0)
+  return demand
+}
+
+it('the first scrapes add no workers', () => expect(warmDemand().wanted).toBe(1))
 
 it.each([
   [8, 8, 8],
@@ -37,14 +45,14 @@ it.each([
   ['a stalled disk, or a frozen process', { ...heavyQuery, cores: 0.2 }, 1],
   ['a process that uses all cores already', { ...heavyQuery, cores: 7.7 }, 1],
 ])('%s', (_, window, expected) => {
-  const demand = new WorkerDemand(1, 0)
+  const demand = warmDemand()
   demand.noteLoad(window, 1, eightCores, 0)
   expect(demand.wanted).toBe(expected)
 })
 
 /** Runs for two days, and returns the minutes at which the number has changed, with the new number. */
 function changes(seriesAt, loadAt) {
-  const demand = new WorkerDemand(1, 0)
+  const demand = warmDemand()
   const found = []
   for (let minute = 0; minute < 2 * 24 * 60; minute++) {
     const before = demand.wanted
@@ -84,13 +92,13 @@ it.each([
   ['records that wait behind a query', { ...heavyQuery, slowestMs: { query: 700, records: 300 } }, 1],
   ['the first backlog', backlog, 1],
 ])('the next start after %s', (_, window, expected) => {
-  const demand = new WorkerDemand(1, 0)
+  const demand = warmDemand()
   demand.noteLoad(window, 1, eightCores, 0)
   expect([demand.wanted, demand.wantedAtStart]).toEqual([8, expected])
 })
 
 it.each([[60_000, 1], [61_000, 8]])('the next start after a second backlog %i ms later', (laterMs, expected) => {
-  const demand = new WorkerDemand(1, 0)
+  const demand = warmDemand()
   for (const nowMs of [0, laterMs]) demand.noteLoad(backlog, 1, eightCores, nowMs)
   expect(demand.wantedAtStart).toBe(expected)
 }) // prettier-ignore
