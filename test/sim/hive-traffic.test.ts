@@ -119,7 +119,7 @@ async function quietHive(count, shards, replicas = 2) {
 }
 
 it.each((NODES ?? '3').split(',').map(Number))('a query on %i nodes sends each sequence once', { timeout: 900_000 }, async (count) => {
-  const shards = count > 16 ? 256 : 16
+  const shards = count > 16 ? 64 : 16
   const { world, sent, clear, write, query, reads } = await quietHive(count, shards)
   await world.run(write(world.nodes[1], 'x', 1))
   clear()
