@@ -33,8 +33,8 @@ export type GossipHive = Readonly<{
 }>
 
 const requestTimeoutMs = 10_000
-/** A late heartbeat or a failed push shows most failures. Probes find the rest: a node that reaches NATS, but not this one. */
-const probeEveryMs = 30_000
+/** Short, because an Alertmanager waits for the turn of each earlier peer that it believes to be up. */
+const probeEveryMs = 5_000
 const lateHeartbeatMs = 2_000
 const pushPullEveryMs = 60_000
 const recentMs = 3 * pushPullEveryMs

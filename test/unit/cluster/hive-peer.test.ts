@@ -64,10 +64,10 @@ it('queues nothing for an unreachable node, and catches up with it at the next p
   expect([contents(), peers[1].addresses('up')]).toEqual([['1,2,7,8', '1,2,7,8'], ['n1']])
 })
 
-it('probes an idle link every 30 seconds', async () => {
+it('probes an idle link every five seconds', async () => {
   const { peers, requests, pass } = await start()
-  await pass(45, [peers[0]])
-  expect(requests).toEqual(['1 to 2: 0 parts, pulls none'])
+  await pass(10, [peers[0]])
+  expect(requests).toEqual(Array(2).fill('1 to 2: 0 parts, pulls none'))
 })
 
 it('exchanges recent entries with another node each minute', async () => {
