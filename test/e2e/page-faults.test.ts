@@ -224,7 +224,8 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
 
   it("names the machine on a phone, and shows no values under another machine's name", async () => {
     await page.setViewportSize({ width: 360, height: 900 })
-    await open(`dashboard${views.dashboard[0]}`)
+    // The other machine stopped when this file began, and must still be within the range
+    await open(`dashboard${views.dashboard[0].replace('now-5m', 'now-15m')}`)
     const memory = () => page.getByRole('region', { name: 'Memory' }).first().innerText()
     await eventually(memory).toMatch(/\d/)
     await screenshot(page, 'machine-phone')
