@@ -34,6 +34,7 @@ import type { Steps } from '../base/steps.ts'
 import { queryValueSteps } from '../promql/result-json.ts'
 import { freeVector } from '../promql/vector.ts'
 import type { ReadView } from '../tsdb/head/read-view.ts'
+import { flatPart } from './remote-read/flat-series.ts'
 import { remotePart } from './remote-read/series-part.ts'
 import type { SeriesSource } from '../model/samples.ts'
 import type { SeriesPart } from '../tsdb/query/merged-source.ts'
@@ -101,7 +102,7 @@ export type QueryOperation = 'query' | 'queryStart' | 'runLeaves' | 'queryProvid
 
 function* stageSteps(
   state: WorkerState,
-  { leaves, starts, mayEncode, request, remote, localFromMs, isolation }: LeavesRequest,
+  { leaves, starts, mayEncode, request, remote, flat, localFromMs, isolation }: LeavesRequest,
   context: RequestContext,
 ): Steps<WorkerResponse<LeavesResponse>> {
   const { head, blocks, queried, recent } = state
@@ -117,8 +118,9 @@ function* stageSteps(
     for (const [i, leaf] of leaves.entries()) {
       if (i > 0 && starts?.includes(i)) budget = budgetOf(request, context.memory, view, context)
       queried.queried(leaf.matchers)
-      const elsewhere = remote?.[i] ?? []
-      const source = elsewhere.length === 0 ? local : sourceOf([remotePart(elsewhere, total, isMeant)], localFromMs?.[i])
+      const elsewhere = flat?.[i]?.map((series) => flatPart(series, total, isMeant)) ?? []
+      if (remote?.[i]?.length) elsewhere.push(remotePart(remote[i], total, isMeant))
+      const source = elsewhere.length === 0 ? local : sourceOf(elsewhere, localFromMs?.[i])
       const coverage = leaf.notesCoverage === true ? new Uint8Array(leaf.grid.steps) : null
       const plain = yield* leafSteps(leaf, coverage === null ? source : notingCoverage(source, leaf, coverage), budget)
       const result = yield* pushdownSteps(leaf, plain, budget)

@@ -1,8 +1,18 @@
 // Adds the series of the servers in `remote_read` to reads. Like Prometheus, it does not ask them for names and values of labels.
+import type { AskedQuery } from '../../../protocols/remote/read-client.ts'
 import { nativeMatchers } from '../../promql/native-as-classic.ts'
+import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
 import type { Queryable } from '../queryable.ts'
 import { hintsOf } from './hints.ts'
 import type { RemoteRead } from './reader.ts'
+
+/** A leaf also gets the native histograms that it shows as classic ones, unless older nodes (`isPlain`) would return them unconverted. */
+export function selectorsOf(leaf: LeavesRequest['leaves'][number], isPlain: boolean): AskedQuery[] {
+  const { matchers, startMs, endMs, features } = leaf
+  const own = { matchers, startMs, endMs, ...hintsOf(leaf) }
+  const native = features.nativeAsClassic === true && !isPlain ? nativeMatchers(matchers) : null
+  return native === null ? [own] : [own, { matchers: native, startMs, endMs, stepMs: own.stepMs }]
+}
 
 export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn' | 'read'>): Queryable {
   return {
@@ -12,13 +22,7 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
     pushdownFromMs: async (query) => (remote.isOn ? Infinity : inner.pushdownFromMs(query)),
     async leaves(stage, query, read) {
       if (!remote.isOn) return inner.leaves(stage, query, read)
-      const wanted = stage.leaves.map((leaf) => {
-        const { matchers, startMs, endMs, features } = leaf
-        const own = { matchers, startMs, endMs, ...hintsOf(leaf) }
-        // A leaf also gets the native histograms that it shows as classic ones, unless older nodes would return them unconverted
-        const native = features.nativeAsClassic === true && query.plainLeaves !== true ? nativeMatchers(matchers) : null
-        return native === null ? [own] : [own, { matchers: native, startMs, endMs, stepMs: own.stepMs }]
-      })
+      const wanted = stage.leaves.map((leaf) => selectorsOf(leaf, query.plainLeaves === true))
       const { series, warnings } = await remote.read(wanted.flat(), read.signal, read.span)
       read.note({ warnings })
       let next = 0

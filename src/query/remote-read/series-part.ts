@@ -3,21 +3,22 @@ import { ByteWriter } from '../../base/bytes.ts'
 import { largest, smallest } from '../../base/extremes.ts'
 import { encodeLabels, placementHash } from '../../model/label-bytes.ts'
 import type { IdList, LabelIds } from '../../model/label-ids.ts'
-import { labelsKey, labelValue, metricNameLabel } from '../../model/labels.ts'
+import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import { mergeInto, type SeriesPart } from '../../tsdb/query/merged-source.ts'
 import type { RemoteColumns } from '../../storage/shared/query-protocol.ts'
 
 const labelBytes = new ByteWriter(1024)
 
+export function hashOf(labels: Labels): number {
+  labelBytes.length = 0
+  encodeLabels(labels, labelBytes)
+  return placementHash(labelBytes)
+}
+
 /** @param isMeant whether this worker serves a shard. A series is read by the worker that has its local samples. */
 export function remotePart(all: readonly RemoteColumns[], shardsTotal: number, isMeant: (shard: number) => boolean): SeriesPart {
-  const own = all.filter(({ labels, times }) => {
-    if (times.length === 0) return false
-    labelBytes.length = 0
-    encodeLabels(labels, labelBytes)
-    return isMeant(placementHash(labelBytes) & (shardsTotal - 1))
-  })
+  const own = all.filter(({ labels, times }) => times.length > 0 && isMeant(hashOf(labels) & (shardsTotal - 1)))
   // Two servers may have the same series
   const byLabels = new Map<string, RemoteColumns[]>()
   for (const one of own) {
@@ -51,7 +52,7 @@ export function remotePart(all: readonly RemoteColumns[], shardsTotal: number, i
   }
 }
 
-function columnsOf({ times, values, histograms, weights = null }: RemoteColumns): SampleColumns {
+export function columnsOf({ times, values, histograms, weights = null }: RemoteColumns): SampleColumns {
   const columns = new SampleColumns(times.length)
   columns.length = times.length
   columns.times.set(times)

@@ -108,6 +108,8 @@ export type LeavesRequest = Readonly<{
   /** Whether the response may be bytes. */
   mayEncode?: boolean
   remote?: readonly (readonly RemoteColumns[])[]
+  /** Like `remote`. Only trials set it, because nodes before 0.6 would ignore it. */
+  flat?: readonly (readonly FlatSeries[])[]
   /** Set by trials and earlier releases: for each leaf, the time from which the storage is used, because `remote` has earlier samples. */
   localFromMs?: readonly number[]
 }>
@@ -116,6 +118,19 @@ export type LeavesRequest = Readonly<{
  * columns. Results with `coverage` are never encoded.
  */
 export type LeavesResponse = readonly PackedLeafResult[] | Uint8Array
+/** The labels and samples of series i are from entry i to entry i + 1 of `labelStarts` and `sampleStarts`. Ids are indexes of `texts`. */
+export type FlatSeries = Readonly<{
+  texts: readonly string[]
+  labelIds: Uint32Array
+  nameIds: Uint32Array
+  hashes: Uint32Array
+  labelStarts: Uint32Array
+  sampleStarts: Uint32Array
+  times: Float64Array
+  /** The values, which would lose staleness markers if they were copied as numbers. */
+  bits: Uint32Array
+  histograms: readonly RemoteColumns['histograms'][]
+}>
 export type RemoteColumns = Readonly<{
   labels: Labels
   times: Float64Array

@@ -5,19 +5,20 @@ import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { matchersKey } from '../../model/matcher.ts'
 import { every, type Clock } from '../../ports/clock.ts'
-import type { SeriesColumns } from '../../storage/shared/operations.ts'
+import { flattenSeries } from '../../query/remote-read/flat-series.ts'
+import type { FlatSeries } from '../../storage/shared/query-protocol.ts'
 import { hasCode, sampleCount, type PrometheusSamples } from './samples.ts'
 
 type Entry = {
   readonly startMs: number
   readonly endMs: number
-  readonly series: Promise<readonly SeriesColumns[]>
+  readonly series: Promise<FlatSeries>
   bytes: number
   usedMs: number
 }
 
 const bytesMax = 256 << 20
-const seriesBytes = 700
+const seriesBytes = 200
 const idleMsMax = 150_000
 /** The window of a rule with an offset ends before the trial began, and will need the samples that follow. */
 const aheadMs = 900_000
@@ -37,7 +38,8 @@ export class PastCache {
     })
   }
 
-  async read({ matchers, startMs, endMs: wantedEndMs }: ReadQuery): Promise<readonly SeriesColumns[]> {
+  /** The result may also have samples outside of the range. */
+  read({ matchers, startMs, endMs: wantedEndMs }: ReadQuery): Promise<FlatSeries> {
     const endMs = Math.min(wantedEndMs, this.#untilMs)
     // Windows of other lengths or offsets have their own entries, so that one that is too large does not fail the others
     const key = `${matchersKey(matchers)} ${Math.round(Math.log2(wantedEndMs - startMs + 1))} ${Math.floor((this.#untilMs - endMs) / aheadMs)}`
@@ -45,17 +47,17 @@ export class PastCache {
     if (entry === undefined || entry.startMs > startMs || entry.endMs < endMs)
       entry = this.#load(key, { matchers, startMs, endMs: Math.min(endMs + aheadMs, this.#untilMs) })
     entry.usedMs = this.#clock.monotonicMs()
-    return (await entry.series).map((one) => within(one, startMs, endMs))
+    return entry.series
   }
 
   #load(key: string, query: ReadQuery): Entry {
-    const load = async (): Promise<readonly SeriesColumns[]> => {
+    const load = async (): Promise<FlatSeries> => {
       const series = await this.#samples.read(query, new Cancel())
       const bytes = 16 * sampleCount(series) + seriesBytes * series.length
       if (this.#entries.values().reduce((sum, one) => sum + one.bytes, bytes) > bytesMax)
         throw new PromhiveError('TOO_LARGE', `a trial keeps at most ${bytesMax >> 20} MiB of earlier samples for its rules`)
       entry.bytes = bytes
-      return series
+      return flattenSeries(series)
     }
     const entry: Entry = { ...query, series: load(), bytes: 0, usedMs: 0 }
     this.#entries.set(key, entry)
@@ -63,11 +65,4 @@ export class PastCache {
     entry.series.catch((thrown: unknown) => hasCode(thrown, 'TOO_LARGE') || this.#entries.delete(key))
     return entry
   }
-}
-
-function within({ labels, times, values, histograms }: SeriesColumns, startMs: number, endMs: number): SeriesColumns {
-  let [from, to] = [0, times.length]
-  while (from < to && times[from]! < startMs) from++
-  while (to > from && times[to - 1]! > endMs) to--
-  return { labels, times: times.slice(from, to), values: values.slice(from, to), histograms: histograms?.slice(from, to) ?? null }
 }

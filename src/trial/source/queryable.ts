@@ -11,9 +11,11 @@ import { isStaleAt } from '../../model/staleness.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { printMatcher } from '../../promql/print.ts'
 import type { Queryable } from '../../query/queryable.ts'
-import { withRemoteRead } from '../../query/remote-read/queryable.ts'
+import { flattenSeries } from '../../query/remote-read/flat-series.ts'
+import { selectorsOf } from '../../query/remote-read/queryable.ts'
 import { exactName } from '../../rules/selectors/needs.ts'
 import type { LatestResponse, SelectRequest, SeriesColumns } from '../../storage/shared/operations.ts'
+import type { FlatSeries } from '../../storage/shared/query-protocol.ts'
 import { PastCache } from './past-cache.ts'
 import type { ApiParameters, Prometheus } from './prometheus.ts'
 import type { PrometheusSamples } from './samples.ts'
@@ -25,18 +27,7 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, clock }
   const cache = new PastCache(samples, untilMs, clock)
   const readPast = async (query: ReadQuery, signal: Cancellation): Promise<readonly SeriesColumns[]> =>
     query.startMs > untilMs ? [] : samples.read({ ...query, endMs: Math.min(query.endMs, untilMs) }, signal)
-  const adding = (inner: Queryable, read: typeof readPast): Queryable =>
-    withRemoteRead(inner, {
-      isOn: true,
-      read: async (wanted, signal) => ({ series: await Promise.all(wanted.map((query) => read(query, signal))), warnings: [] }),
-    })
-  const withoutOwn: Queryable = {
-    ...own,
-    leaves: (stage, query, read) => own.leaves({ ...stage, localFromMs: stage.leaves.map(({ endMs }) => endMs + 1) }, query, read),
-  }
-  const forClients = adding(own, readPast)
-  const forRules = adding(own, async (query) => (query.startMs > untilMs ? [] : cache.read(query)))
-  const forComparisons = adding(withoutOwn, (query, signal) => samples.read(query, signal))
+  const readForRule = async (query: ReadQuery): Promise<FlatSeries> => (query.startMs > untilMs ? flattenSeries([]) : cache.read(query))
   const parametersOf = ({ matchers, startMs, endMs, limit }: SelectRequest): ApiParameters => ({
     'match[]': matchers.map((selector) => `{${selector.map((matcher) => printMatcher(matcher)).join(',')}}`),
     start: String(Math.max(startMs, 0) / 1000),
@@ -45,11 +36,20 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, clock }
     ...(limit > 0 && { limit: String(limit + 1) }),
   })
   return {
-    ...forClients,
-    leaves(stage, query, read) {
-      if (query.bucket?.isComparison === true) return forComparisons.leaves(stage, query, read)
+    ...own,
+    isLocal: () => false,
+    direct: () => null,
+    async leaves(stage, query, read) {
+      const readAll = (readOne: (selector: ReadQuery) => Promise<FlatSeries>): Promise<FlatSeries[][]> =>
+        Promise.all(stage.leaves.map((leaf) => Promise.all(selectorsOf(leaf, false).map(readOne))))
+      if (query.bucket?.isComparison === true) {
+        const flat = await readAll((selector) => samples.read(selector, read.signal).then(flattenSeries))
+        return own.leaves({ ...stage, flat, localFromMs: stage.leaves.map(({ endMs }) => endMs + 1) }, query, read)
+      }
       if (stage.leaves.every(({ startMs }) => startMs > untilMs)) return own.leaves(stage, query, read)
-      return (query.form === 'vector' && untilMs < Infinity ? forRules : forClients).leaves(stage, query, read)
+      const isRule = query.form === 'vector' && untilMs < Infinity
+      const flat = await readAll(isRule ? readForRule : (selector) => readPast(selector, read.signal).then(flattenSeries))
+      return own.leaves({ ...stage, flat }, query, read)
     },
     pushdownFromMs: async (query) =>
       query.bucket?.isComparison === true ? Infinity : Math.max(untilMs + 1, await own.pushdownFromMs(query)),

@@ -99,10 +99,10 @@ it.each([
   for (const startMs of times)
     found.push(
       await cache.read({ matchers: [], startMs, endMs: startMs + 100 }).then(
-        ([one]) => one.times.length,
+        (series) => series.times.length,
         (error) => error.code,
       ),
     )
-  expect(found).toEqual(code === null ? [3, 2, 1] : [code, code, code])
+  expect(found).toEqual(code === null ? [3, 3, 3] : [code, code, code])
   expect(read).toHaveBeenCalledTimes(count)
 })

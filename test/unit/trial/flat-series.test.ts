@@ -1,0 +1,52 @@
+import { expect, it } from 'vitest'
+import { seededRng } from '../../../src/base/rng.ts'
+import { IdList, LabelIds } from '../../../src/model/label-ids.ts'
+import { equals } from '../../../src/model/matcher.ts'
+import { compileMatchers } from '../../../src/model/matching.ts'
+import { SampleColumns } from '../../../src/model/samples.ts'
+import { staleHigh, staleLow } from '../../../src/model/staleness.ts'
+import { flatPart, flattenSeries } from '../../../src/query/remote-read/flat-series.ts'
+import { remotePart } from '../../../src/query/remote-read/series-part.ts'
+
+function contentOf(set) {
+  const [ids, columns] = [new LabelIds(), new SampleColumns(1)]
+  const readIds = set.idReader(ids)
+  return Array.from({ length: set.length }, (_, index) => {
+    const list = new IdList()
+    readIds(index, list)
+    expect(Array.from(list.ids.subarray(0, list.length), (id) => ids.text(id))).toEqual(set.labels(index))
+    set.read(index, columns)
+    const { length, times, bits, histograms } = columns
+    return [set.labels(index), Array.from({ length }, (_, i) => [times[i], bits[2 * i], bits[2 * i + 1], histograms?.[i]?.count])]
+  })
+}
+
+it('flat series give the samples of separate series that are within the range', () => {
+  let compared = 0
+  for (let seed = 1; seed <= 200; seed++) {
+    const rng = seededRng(seed)
+    const all = Array.from({ length: rng.below(20) }, () => {
+      const firstMs = rng.below(30)
+      const times = Float64Array.from({ length: 1 + rng.below(12) }, (_, i) => firstMs + 2 * i)
+      const values = times.map(() => rng.next())
+      new Uint32Array(values.buffer).set([staleLow, staleHigh], 2 * rng.below(times.length))
+      const histograms = rng.below(4) === 0 ? Array.from(times, (count) => (rng.below(3) === 0 ? null : { count })) : null
+      return {
+        labels: [...[[], ['__name__', 'a'], ['__name__', 'b']][rng.below(3)], 'id', String(rng.below(6))],
+        times,
+        values,
+        histograms,
+      }
+    })
+    const [startMs, shard] = [rng.below(40), rng.below(2)]
+    const endMs = startMs + rng.below(20)
+    const matchers = compileMatchers([[], [equals('__name__', 'a')], [equals('__name__', '')]][rng.below(3)])
+    const read = (partOf, series) => contentOf(partOf(series, 2, (one) => one === shard).select(matchers, startMs, endMs))
+    const wanted = read(remotePart, all)
+      .map(([labels, samples]) => [labels, samples.filter(([timeMs]) => timeMs >= startMs && timeMs <= endMs)])
+      .filter(([, samples]) => samples.length > 0)
+    expect(read(flatPart, structuredClone(flattenSeries(all))), `seed ${seed}`).toEqual(wanted)
+    compared += wanted.length
+  }
+  expect(compared).toBeGreaterThan(100)
+})
