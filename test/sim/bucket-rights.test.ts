@@ -79,6 +79,7 @@ it('an idle server writes nothing, but shows a tool that it is running', async (
   server.store.onWrite = (_, path) => written.push(path)
   await server.system.world.clock.advance(24 * hour)
   expect(written).toEqual([])
+  expect(await server.runTool(releaseLabels, { label: eu, dryRun: true })).toContain('may be running')
   await expect(server.runTool(releaseLabels, { label: eu })).rejects.toThrow('was running at')
 })
 

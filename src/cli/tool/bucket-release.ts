@@ -74,8 +74,12 @@ async function findRunning(
 ): Promise<Claim | undefined> {
   const open = claims.filter(({ isStopped, isReleased }) => !isStopped && !isReleased)
   let running = runningAmong(open, clock.nowMs())
-  if (running !== undefined || open.length === 0 || dryRun || force) return running
+  if (running !== undefined || open.length === 0 || force) return running
   const { labels } = open[0]!
+  if (dryRun) {
+    print(`warning: a server with the labels ${printLabels(labels)} may be running. Only a run without --dry-run and --force checks that`)
+    return undefined
+  }
   print(`waiting up to ${probeWaitMs / 1000} seconds to see whether ${printLabels(labels)} is running`)
   await probe(bucket, open)
   const isRenewed = (claim: Claim): boolean => !claim.isStopped && !claims.some(({ renewedMs }) => renewedMs === claim.renewedMs)
