@@ -31,6 +31,8 @@ async function compare(prepare, jobs) {
     if (before[name] instanceof Error) console.log(`only this version serves "${name}": ${before[name].message}`)
     else expect.soft(now[name], name).toEqual(before[name])
   }
+  const served = Object.values(before).filter((result) => !(result instanceof Error))
+  expect(served.length, 'a release that fails most jobs is no control').toBeGreaterThan(Object.keys(jobs).length / 2)
 }
 
 const clientsMissing = missing || missingPrograms('prometheus', 'promtool', 'amtool', 'prometheus-node-exporter')

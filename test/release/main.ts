@@ -31,13 +31,16 @@ const searchPath = [
   ...process.env['PATH']!.split(delimiter).filter((folder) => folder !== join(root, 'node_modules/.bin')),
   '/usr/sbin',
 ].join(delimiter)
+/** With these variables, tests would run another program, do less, or rewrite the records that they check. */
+const ignoredVariables = /^(TWIN.*|LAUNCHER|PROMHIVE_IMAGE|RECORD|RELEASE)$/
+const env = { ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !ignoredVariables.test(name))), PATH: searchPath }
 const wrapper = wrap === undefined ? [] : [wrap.includes('/') ? resolve(wrap) : wrap]
 
 function succeeds(command: string, clone: string, logFile: string, prefix = wrapper): boolean {
   const log = openSync(logFile, 'a')
   writeFileSync(log, `$ ${command}\n`)
   const [first, ...args] = [...prefix, 'sh', '-c', command]
-  const { status, error } = spawnSync(first, args, { cwd: clone, stdio: ['ignore', log, log], env: { ...process.env, PATH: searchPath } })
+  const { status, error } = spawnSync(first, args, { cwd: clone, stdio: ['ignore', log, log], env })
   if (error !== undefined) writeFileSync(log, `${error.message}\n`)
   closeSync(log)
   return status === 0

@@ -15,8 +15,10 @@ export function verdictOf(isSuccess: boolean, log: string, maySkip: boolean): Ve
 }
 
 /** The latest run of a step on this commit, or else on any other. */
-export function latestRun({ name, partOf }: Step, runs: readonly Run[], commit: string): Run | undefined {
-  const own = runs.filter(({ step, outcome }) => step === name || (step === partOf && outcome === 'passed'))
+export function latestRun({ name, partOf }: Pick<Step, 'name' | 'partOf'>, runs: readonly Run[], commit: string): Run | undefined {
+  // If the including step has failed since its pass, this step may be the cause
+  const whole = partOf === undefined ? undefined : latestRun({ name: partOf }, runs, commit)
+  const own = runs.filter((run) => run.step === name || (run === whole && run.outcome === 'passed'))
   own.sort((a, b) => b.startMs - a.startMs)
   return own.find((run) => run.commit === commit) ?? own[0]
 }
@@ -30,11 +32,14 @@ function cellsOf(step: Step, runs: readonly Run[], commit: string): string[] {
   const run = latestRun(step, runs, commit)
   if (run === undefined) return [step.name, 'not run', '', '', '']
   const first = [step.name, run.outcome, run.commit.slice(0, 8) + (run.commit === commit ? '' : ' (other)')]
-  if (run.step !== step.name) return [...first, '', `as part of ${run.step}`]
+  // Repeating a step until it passes must not hide its failures, or a hang
+  const earlier = ['failed', 'unfinished'].flatMap((outcome) => {
+    const { length } = runs.filter((one) => one !== run && one.step === step.name && one.commit === run.commit && one.outcome === outcome)
+    return length === 0 ? [] : [`earlier ${outcome} runs: ${length}`]
+  })
+  if (run.step !== step.name) return [...first, '', [`as part of ${run.step}`, ...earlier].join('; ')]
   const seed = /TWIN_SEED=(\d+)/.exec(run.command)?.[1]
-  // Repeating a step until it passes must not hide its failures
-  const failures = runs.filter((one) => one !== run && one.step === run.step && one.commit === run.commit && one.outcome === 'failed')
-  const notes = [run.detail, seed && `seed ${seed}`, failures.length > 0 && `earlier failed runs: ${failures.length}`]
+  const notes = [run.detail, seed && `seed ${seed}`, ...earlier]
   return [...first, ((run.endMs - run.startMs) / 60_000).toFixed(1), notes.filter(Boolean).join('; ')]
 }
 

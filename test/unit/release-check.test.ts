@@ -29,3 +29,18 @@ it('the table counts only the latest run of each step on this commit as a pass',
     '2 of 5 steps have passed on new',
   ])
 })
+
+it.each([
+  [
+    ['part failed', 'part unfinished', 'a passed'],
+    '| part | passed | new | | as part of a; earlier failed runs: 1; earlier unfinished runs: 1 |',
+  ],
+  [['a passed', 'a failed'], '| part | not run | | | |'],
+])('a step that another one includes, after %j', (texts, row) => {
+  const runs = texts.map((text) => text.split(' ')).map(([step, outcome], startMs) => ({ step, outcome, startMs, commit: 'new' }))
+  expect(
+    tableOf([{ name: 'part', partOf: 'a' }], runs, 'new')
+      .replace(/ +/g, ' ')
+      .split('\n')[2],
+  ).toBe(row)
+})
