@@ -22,7 +22,7 @@ COPY --from=build --chown=node:node /program /promhive
 COPY --chown=node:node examples /promhive/examples
 COPY docs/migration.md /promhive/docs/
 COPY image /promhive/image
-ARG VERSION=0.5.0
+ARG VERSION=0.6.0
 ARG REVISION=""
 # As in Prometheus' images, `nobody` is also a group, and has its files, such as .aws/, in /home
 RUN groupadd --non-unique --gid 65534 nobody && usermod --home /home nobody \
