@@ -13,7 +13,7 @@ import { compare, printCase, printDifference } from './ingestion/differences.ts'
 import { drawSettings, type Settings } from './ingestion/draws.ts'
 import { times } from './ingestion/facts.ts'
 import { observe, type Observed } from './ingestion/run.ts'
-import { referenceMissing } from './reference.ts'
+import { isVersion3, referenceMissing } from './reference.ts'
 
 /** Prometheus comes first: where it differs from itself, the test is at fault. */
 const subjects = { Prometheus: 'prometheus', 'one node': 'promhive', 'a hive': 'hive', 'an agent': 'promhive' } as const
@@ -25,6 +25,8 @@ const seeds = times(isFull ? Number(env['TWIN_RUNS'] ?? 5) : 1, (i) => first + i
 const names = env['TWIN_SUBJECTS']?.split(',') ?? (isFull ? Object.keys(subjects) : ['one node'])
 const jobs = Number(env['TWIN_JOBS'] ?? (isFull ? 200 : 40))
 const missing = referenceMissing || missingPrograms('prometheus-pushgateway')
+/** The agent of 2.42 forwards conflicting samples. Its receiver then refuses the whole request, with the samples of other targets. */
+const agentMissing = isVersion3 ? '' : '(skipped unless PROMETHEUS names a Prometheus 3)'
 
 /** The share of series that may be excused or not judged, and the part of that which may be not judged. test/README.md has the figures. */
 const sharesMax = { accepted: 0.3, unjudged: 0.03 }
@@ -40,7 +42,8 @@ describe.skipIf(missing).each(seeds)(`seed %d ${missing}`, (seed) => {
   const references: Record<string, Promise<Observed>> = {}
 
   for (const name of names) {
-    it.skipIf(name === 'a hive' && natsMissing)(`${name} ingests and forwards what Prometheus does`, { timeout: 900_000 }, async () => {
+    const skipped = { 'a hive': natsMissing, 'an agent': agentMissing }[name] ?? ''
+    it.skipIf(skipped)(`${name} ingests and forwards what Prometheus does ${skipped}`, { timeout: 900_000 }, async () => {
       const settings = drawSettings(seed, { jobs, sequences: Math.ceil(jobs / 5), isAgent: name === 'an agent' })
       const ofReference = (references[String(settings.isAgent)] ??= observeMost('prometheus', settings))
       const [reference, subject] = await Promise.all([ofReference, observeMost(subjects[name], settings)])

@@ -42,7 +42,7 @@ export class Deployment {
       ...ifVersion3('--web.enable-otlp-receiver'),
     ]
     const { isReference } = this
-    if (isAgent) flags.push(isReference && !isVersion3 ? '--enable-feature=agent' : '--agent')
+    if (isAgent) flags.push('--agent')
     this.pushgateway = `127.0.0.1:${await freePort()}`
     if (isReference) {
       if (!isAgent)

@@ -161,7 +161,8 @@ export class ScrapeModel {
       counts.scrape_samples_post_metric_relabeling++
       if (isRepeated && line.timeMs === undefined) continue
       if (line.value === null) hasFailed = true
-      else taken++
+      // The limit also bounds the cache, so a histogram with too many buckets uses up a place
+      taken++
       const { subject } = entry
       const timeMs = line.timeMs ?? this.#nowMs
       if (timeMs > this.#nowMs + 10 * minute) continue
