@@ -76,7 +76,6 @@ export class ScrapeModel {
   }
 
   valueOf({ view, subject, at }: Pick<Fact, 'view' | 'subject' | 'at'>): Prediction {
-    if (view === 'stored exemplars' && !this.#newest.has(subject)) return ''
     const values = this.#facts.get(`${view} ${subject} ${at}`) ?? []
     return [unpredictable, someValue].find((one) => values.includes(one)) ?? values.join(' → ')
   }
