@@ -244,12 +244,18 @@ class WithBucket extends Shape {
   readonly name = 'a bucket'
   #bucket: string | null = null
   #starts = 0
+  #isReplacement = false
 
   protected workers = () => [2, 1, this.resources.workersMax][this.#starts++ % 3]
 
   protected override flags(): string[] {
     const bucket = `--objstore.config={type: FILESYSTEM, config: {directory: '${this.#bucket}'}}`
     return this.#bucket === null ? [] : [bucket]
+  }
+
+  override async restore(): Promise<void> {
+    await super.restore()
+    this.#isReplacement = this.#bucket !== null
   }
 
   /** No block fits, but none may be removed before the bucket has it. */
@@ -262,6 +268,8 @@ class WithBucket extends Shape {
   override async upload(newestMs: number): Promise<void> {
     const [node] = this.nodes
     if (this.#bucket === null) mkdirSync((this.#bucket = join(node.home.path, 'bucket')))
+    // The claim of a killed original expires within four minutes (docs/history.md), and each restart would begin that wait again
+    if (this.#isReplacement) await until('it replaces its original', () => node.log.includes('replaces an earlier one'), 250_000, 500)
     const wantedMs = Math.floor((newestMs - 3.5 * hour) / (2 * hour)) * 2 * hour
     const uploadedMs = async (): Promise<number> => 1000 * (await node.server.metric('promhive_history_uploaded_until_timestamp_seconds'))
     const isUploaded = async () => (await uploadedMs()) >= wantedMs && (await node.server.metric('promhive_history_uploads_waiting')) === 0
