@@ -1,7 +1,14 @@
 // Finds incidents for the API: in the index of the store, and in samples for the time before the record. Only those of one page are read
 // from the file.
 import type { IncidentRecord } from '../../protocols/bus/incident-records.ts'
-import type { Incident, IncidentList, IncidentState, IncidentSummary, NotificationCount } from '../../protocols/http/incidents.ts'
+import type {
+  Incident,
+  IncidentList,
+  IncidentState,
+  IncidentSummary,
+  ListedIncident,
+  NotificationCount,
+} from '../../protocols/http/incidents.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { takeSlices } from '../base/slices.ts'
 import type { Steps } from '../base/steps.ts'
@@ -45,17 +52,11 @@ type Position = Readonly<{ startMs: number; series: Readonly<{ hash: string }> }
 
 const latestFirst = (a: Position, b: Position): number => b.startMs - a.startMs || compareText(a.series.hash, b.series.hash)
 const namesShown = 5
-/** A page ends once its records have this size, which 1,000 usual incidents stay below. */
-const pageBytesMax = 1 << 20
+/** To bound its memory, a page ends early once its labels and annotations exceed both of these lengths. */
+const pageTextMax = { total: 1 << 20, average: 4 << 10 } as const
 
-/** How many of these incidents fit on a page: at least one. */
-function fittingCount(incidents: readonly (IndexEntry | Sampled)[]): number {
-  let count = 0
-  for (let bytes = 0; count < incidents.length && bytes < pageBytesMax; count++) {
-    const incident = incidents[count]!
-    bytes += 'record' in incident ? incident.record.labels.join().length : incident.bytes
-  }
-  return count
+function listedTextLength({ labels, addedLabels, details }: IncidentRecord): number {
+  return [...labels, ...addedLabels, ...details.annotations].reduce((sum, text) => sum + text.length, 0)
 }
 
 /** Counting notifications reads each incident from the file, so only the latest ones are counted. */
@@ -88,7 +89,7 @@ export class IncidentReader {
 
   /** @param after the id of the last incident of the previous page, or ''. */
   async list(filter: IncidentFilter, limit: number, after: string): Promise<IncidentList> {
-    const { store, scope } = this.#deps
+    const { store } = this.#deps
     const last = parseIncidentId(after)
     if (last === null && after !== '') throw new PromhiveError('BAD_REQUEST', `invalid parameter "after": ${quote(after)} is not an id`)
     const all = await this.#find(filter)
@@ -97,13 +98,25 @@ export class IncidentReader {
     // Sorting numbers is many times quicker than sorting all incidents
     const oldestMs = Float64Array.from(rest, ({ startMs }) => startMs).sort().at(-limit) ?? -Infinity // prettier-ignore
     const page = rest.filter(({ startMs }) => startMs >= oldestMs).sort(latestFirst).slice(0, limit) // prettier-ignore
-    page.length = fittingCount(page)
-    const incidents = page.flatMap((one) => {
-      if ('record' in one) return [{ ...listedIncident(one.record, scope), source: 'samples' as const }]
-      const record = this.#read(one)
-      return record === null ? [] : [listedIncident(record, scope)]
-    })
-    return { incidents, total: all.length, next: rest.length > page.length ? idOf(page.at(-1)!) : null, recordedSinceMs: store.beganMs }
+    const { incidents, count } = this.#readPage(page)
+    return { incidents, total: all.length, next: rest.length > count ? idOf(page[count - 1]!) : null, recordedSinceMs: store.beganMs }
+  }
+
+  /** Reads as many incidents as fit on a page, and at least one. `count` includes those that cannot be read. */
+  #readPage(page: readonly (IndexEntry | Sampled)[]): { incidents: ListedIncident[]; count: number } {
+    const incidents: ListedIncident[] = []
+    let count = 0
+    let length = 0
+    while (count < page.length && length <= Math.max(pageTextMax.total, count * pageTextMax.average)) {
+      const one = page[count++]!
+      const record = 'record' in one ? one.record : this.#read(one)
+      if (record === null) continue
+
+      length += listedTextLength(record)
+      const listed = listedIncident(record, this.#deps.scope)
+      incidents.push('record' in one ? { ...listed, source: 'samples' } : listed)
+    }
+    return { incidents, count }
   }
 
   async summary(filter: IncidentFilter, zone: TimeZone): Promise<IncidentSummary> {

@@ -100,6 +100,16 @@ it('both ports show everything while their files have the same users', async () 
   await until('the server withholds an incident', async () => (await get('server', incidents, login)).data.total === 2)
 })
 
+it('both ports show everything to a login that was hashed for each, but not if only the user is the same', async () => {
+  await protect('server', 'alertmanager')
+  home.write('alertmanager-web.yml', `basic_auth_users: { ann: ${bcrypt.hashSync('another', 4)} }`)
+  await until('the server withholds an incident', async () => (await get('server', incidents, login)).data.total === 2)
+
+  home.write('alertmanager-web.yml', `basic_auth_users: { ann: ${bcrypt.hashSync('secret', 4)} }\n`)
+  await until('the server shows all', async () => (await get('server', incidents, login)).data.total === 3)
+  expect((await get('alertmanager', incidents, login)).data.total).toBe(3)
+})
+
 it('the Alertmanager shows no rules if the server has a password', async () => {
   await protect('server')
   expect(await shownAt('alertmanager', 'OfServer')).toEqual([])

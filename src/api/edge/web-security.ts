@@ -199,6 +199,13 @@ export class WebGuard {
     return typeof verdict === 'boolean' ? rejectionOf(verdict) : verdict.then(rejectionOf)
   }
 
+  /** Whether the file has the login of an Authorization header that another port has received. Throws if the file is invalid. */
+  async acceptsLogin(authorization: string): Promise<boolean> {
+    this.#users = this.#file?.current().users ?? {}
+    const given = basicCredentials(authorization)
+    return given !== null && (await this.checkPassword(given.user, given.password)) === true
+  }
+
   /** Whether the web configuration had this user at the last `check`. */
   hasUser(user: string): boolean {
     return Object.hasOwn(this.#users, user)

@@ -39,16 +39,17 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
   if (!deps.settings.isAgent)
     deps.incidents.deploymentSource = () => (deps.state() === 'ready' ? deploymentSource(deps.storage(), series) : null)
   const { 'web.config.file': ofServer, 'alertmanager.web.config.file': ofAlertmanager } = deps.settings.flags
-  const serverHasOwnUsers = exclusionCheck(ofServer, ofAlertmanager)
-  const alertmanagerHasOwnUsers = exclusionCheck(ofAlertmanager, ofServer)
+  const serverExcludes = exclusionCheck(ofServer, ofAlertmanager, deps.incidents.store.options)
+  const alertmanagerExcludes = exclusionCheck(ofAlertmanager, ofServer, deps.incidents.store.options)
   const read = async <T>(
     request: IncidentRequest,
     work: (reader: IncidentReader) => Promise<T>,
     filter?: IncidentFilter,
   ): Promise<WithWarnings<T>> => {
-    if (request.port === 'alertmanager' && serverHasOwnUsers())
+    const login = request.authorization ?? ''
+    if (request.port === 'alertmanager' && (await serverExcludes(login)))
       throw new PromhiveError('FORBIDDEN', 'the server has its own users (--web.config.file): request incidents at its address')
-    const hidesAlertmanager = request.port === 'server' && alertmanagerHasOwnUsers()
+    const hidesAlertmanager = request.port === 'server' && (await alertmanagerExcludes(login))
     const samples = { select: sampleReader(series, request), gapMs: gapMsOf(deps), isLive: deps.hasOnlySamples === true }
     const reader = await deps.incidents.reader({ scope: request.scope, samples, hidesAlertmanager })
     const data = await work(reader)

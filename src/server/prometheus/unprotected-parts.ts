@@ -1,7 +1,9 @@
 // Compares the protection of the server with that of the embedded Alertmanager and Pushgateway, which have their own addresses and flags.
 // Warns if --web.config.file restricts access only to the server.
 import { isDeepStrictEqual } from 'node:util'
-import { WebConfigFile } from '../../api/edge/web-security.ts'
+import type { EdgeClock } from '../../api/edge/routes.ts'
+import type { WebOptions } from '../../api/edge/web-options.ts'
+import { WebConfigFile, WebGuard } from '../../api/edge/web-security.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { ServeFlags } from '../../config/serve-flags.ts'
@@ -46,26 +48,40 @@ export function unprotectedPartsCheck(flags: ServeFlags, notifications: Notifica
   }
 }
 
-/** Returns a function that tells whether a port keeps out clients of another port, given the paths of their web configurations. */
-export function exclusionCheck(path: string, otherPath: string): () => boolean {
-  const file = path === '' || path === otherPath ? null : new WebConfigFile(path, webFiles)
-  const other = file === null || otherPath === '' ? null : new WebConfigFile(otherPath, webFiles)
-  return () => file !== null && restrictsAccess(file) && (other === null || !admitSameClients(file, other))
+/**
+ * Returns a function that tells whether a port would keep out a client that another port has admitted, by its Authorization header.
+ * The paths are those of the ports' web configurations.
+ */
+export function exclusionCheck(
+  path: string,
+  otherPath: string,
+  { clock, logger }: Readonly<{ clock: EdgeClock; logger: Logger }>,
+): (authorization: string) => Promise<boolean> {
+  if (path === '' || path === otherPath) return async () => false
+  const file = new WebConfigFile(path, webFiles)
+  // An open port must not become a place to try passwords without the rate limit of the protected one
+  if (otherPath === '') return async () => restrictsAccess(file)
+
+  const otherFile = new WebConfigFile(otherPath, webFiles)
+  const guard = new WebGuard(file, clock, logger, new Set())
+  const admits = async (authorization: string): Promise<boolean> => {
+    const own = file.current()
+    const other = otherFile.current()
+    const demands = certificateDemands(own)
+    if (demands !== null && !isDeepStrictEqual(demands, certificateDemands(other))) return false
+    if (!hasUsers(own) || isDeepStrictEqual(own.users, other.users)) return true
+
+    // Hashes are salted, so only the password shows whether two files have the same login
+    return hasUsers(other) && guard.acceptsLogin(authorization)
+  }
+  // An invalid file admits nobody
+  return async (authorization) => restrictsAccess(file) && !(await admits(authorization).catch(() => false))
 }
 
-/** Two files may differ only in the certificate of their port, or in headers. */
-function admitSameClients(a: WebConfigFile, b: WebConfigFile): boolean {
-  const demandsOf = (file: WebConfigFile): unknown[] => {
-    const { users, tls } = file.current()
-    if (tls === null || tls.clientAuth === 'NoClientCert') return [users]
-    return [users, tls.clientAuth, tls.clientCa, tls.clientCaFile, tls.clientAllowedSans]
-  }
-  try {
-    return isDeepStrictEqual(demandsOf(a), demandsOf(b))
-  } catch {
-    // An invalid file admits nobody
-    return false
-  }
+const hasUsers = ({ users }: WebOptions): boolean => Object.keys(users).length > 0
+
+function certificateDemands({ tls }: WebOptions): unknown[] | null {
+  return tls === null || tls.clientAuth === 'NoClientCert' ? null : [tls.clientAuth, tls.clientCa, tls.clientCaFile, tls.clientAllowedSans]
 }
 
 /** Whether clients need a password or a trusted certificate. */

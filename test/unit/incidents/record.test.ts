@@ -362,3 +362,10 @@ it('ends a page of long incidents early, and leads to the rest', async () => {
   expect(JSON.stringify(first).length).toBeLessThan(1_100_000)
   expect([new Set([...first.incidents, ...second.incidents].map(({ id }) => id)).size, second.next]).toEqual([100, null])
 })
+
+it('fills a page with 1,000 incidents that have a description of some paragraphs', async () => {
+  const { store, reader } = await setUp()
+  const details = { rank: 0, annotations: ['description', 'x'.repeat(1_500)], generatorUrl: '', rule: null }
+  for (let i = 0; i < 1_001; i++) store.put(incidentRecord({ alertname: `A${i}` }, t0, t0, { details }), 'own')
+  expect((await reader().list(everything, 1_000, '')).incidents).toHaveLength(1_000)
+})

@@ -22,7 +22,7 @@ import type { QueryLanguage } from '../query-routes.ts'
 type Port = 'server' | 'alertmanager'
 
 /** The backend applies the scope, and withholds what the other port protects. */
-export type IncidentRequest = Pick<ApiRequest, 'scope' | 'cancellation'> & Readonly<{ port: Port }>
+export type IncidentRequest = Pick<ApiRequest, 'scope' | 'cancellation'> & Readonly<{ port: Port; authorization?: string }>
 export type WithWarnings<T> = Readonly<{ data: T; warnings: readonly string[] }>
 
 type Filter = Readonly<{
@@ -60,8 +60,9 @@ export function incidentRoutes(
     forTenants: true,
     api: true,
     serverOnly: true,
-    async handler({ form, parameters, scope, cancellation }) {
-      const { data, warnings } = await respond({ form: form.demand(), parameters, scope, cancellation, port })
+    async handler({ form, parameters, scope, cancellation, header }) {
+      const authorization = header('authorization')
+      const { data, warnings } = await respond({ form: form.demand(), parameters, scope, cancellation, port, authorization })
       return success(data, warnings)
     },
   })
