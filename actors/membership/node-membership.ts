@@ -1,7 +1,7 @@
 // Implements a node's membership in the hive. Every second, the node publishes a heartbeat, and works out from the table and the others'
 // heartbeats which shards it leads and which work it owns (work-assigner.ts).
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
-import { messageOf, PromhiveError } from '../../src/base/errors.ts'
+import { messageOf } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { untilMark, type Timer } from '../../src/ports/clock.ts'
 import { withoutPartial } from '../../cluster/placement/plan-partial.ts'
@@ -22,11 +22,11 @@ import type { DiskReport, Heartbeat, SentHeartbeat, SlowPart } from '../../proto
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
+import { withDraining, withRestored } from './drains.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
 import { scopedBus } from './scoped-bus.ts'
 import {
-  checkRoom,
   headBytesOf,
   join,
   randomHex,
@@ -365,9 +365,9 @@ export class NodeMembership implements Membership {
     await this.#localTable.refresh()
   }
 
-  /** Marks a node to leave once others have its shards and work. Throws NOT_FOUND, or BAD_REQUEST for the last member. */
-  async drain(node: NodeId): Promise<void> {
-    await this.#setState(node, 'draining')
+  /** Marks nodes to leave once others have their shards and work. Throws NOT_FOUND, or BAD_REQUEST if no member would remain. */
+  async drain(...nodes: NodeId[]): Promise<void> {
+    await this.#localTable.change((table) => withDraining(table, nodes), changeDeadlineMs)
   }
 
   /** Hands this node's shards and work over to others. Resolves when it has left the hive, or is the last member. */
@@ -383,7 +383,7 @@ export class NodeMembership implements Membership {
 
   /** Makes a draining or drained node a member again. Throws NOT_FOUND, or BAD_REQUEST if the hive is full. */
   async restore(node: NodeId): Promise<void> {
-    await this.#setState(node, 'member')
+    await this.#localTable.change((table) => withRestored(table, node), changeDeadlineMs)
   }
 
   /** Distributes targets and rule groups evenly now, even if the nodes differ only slightly. */
@@ -399,18 +399,6 @@ export class NodeMembership implements Membership {
     this.#timer?.cancel()
     for (const end of this.#endings) end()
     this.#localTable.close()
-  }
-
-  async #setState(node: NodeId, state: 'draining' | 'member'): Promise<void> {
-    await this.#localTable.change((table) => {
-      const one = nodeOf(table, node)
-      if (one === undefined) throw new PromhiveError('NOT_FOUND', `the hive has no node ${node}`, { node })
-      if (one.state === state || (state === 'draining' && hasLeft(one))) return null
-      if (state === 'draining' && !table.nodes.some((other) => other.number !== node && other.state === 'member'))
-        throw new PromhiveError('BAD_REQUEST', `cannot drain ${one.name}: it is the last node of the hive`, { node })
-      if (hasLeft(one)) checkRoom(table, one.name, 'BAD_REQUEST')
-      return { nodes: table.nodes.map((other) => (other === one ? { ...one, state } : other)) }
-    }, changeDeadlineMs)
   }
 
   #changeRow(shard: ShardId, step: (row: ClusterTable['rows'][number]) => ClusterTable['rows'][number] | null): Promise<void> {

@@ -15,3 +15,12 @@ export const currentNodes = <Node extends Listed>({ nodes }: List<Node>): Node[]
 /** The current nodes except `own`. */
 export const otherNodes = <Node extends Listed>(list: List<Node>, own: number): Node[] =>
   currentNodes(list).filter(({ number }) => number !== own)
+
+/** Finds a node by name, or else by number. Nodes that have left may have the name of their replacement. */
+export function findNode<T extends Readonly<{ number: number; name: string; state: NodeState }>>(
+  nodes: readonly T[],
+  given: string,
+): T | undefined {
+  const named = nodes.filter(({ name }) => name === given)
+  return named.find((node) => !hasLeft(node)) ?? named.at(-1) ?? nodes.find(({ number }) => String(number) === given)
+}

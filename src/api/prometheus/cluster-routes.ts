@@ -2,6 +2,7 @@
 import type { ClusterStatus, ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { success } from '../edge/envelope.ts'
+import type { Form } from '../edge/form.ts'
 import type { Route } from '../edge/routes.ts'
 import type { EdgeOf } from './prometheus-edge.ts'
 
@@ -12,8 +13,8 @@ export interface ClusterBackend {
   whyNotReady(): string | null
   /** The progress of each replica of each shard. */
   copies(): Promise<readonly ReplicaStatus[]>
-  /** Moves all data and work of a node to others. */
-  drain(node: string): Promise<void>
+  /** Moves all data and work of these nodes to others. If one of them cannot be drained, none is. */
+  drain(...nodes: string[]): Promise<void>
   /** Uses a node again that is drained or being drained. */
   restore(node: string): Promise<void>
   /** Distributes the work as evenly as possible over the nodes. */
@@ -23,7 +24,7 @@ export interface ClusterBackend {
 }
 
 export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBackend): Route[] {
-  const order = (path: string, give: (argument: string) => Promise<void>, parameter = 'node'): Route => ({
+  const order = (path: string, give: (form: Form) => Promise<void>): Route => ({
     methods: ['POST', 'PUT'],
     path: `/api/v1/cluster/${path}`,
     right: 'admin',
@@ -32,7 +33,7 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
     handler: async ({ form }) => {
       if (!options.enableAdminApi)
         throw new PromhiveError('UNAVAILABLE', 'orders to the hive are part of the admin API: start this node with --web.enable-admin-api')
-      await give(form.first(parameter))
+      await give(form)
       return success(cluster.status())
     },
   })
@@ -45,9 +46,9 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       needsReady: false,
       handler: () => success(cluster.status()),
     },
-    order('drain', (node) => cluster.drain(node)),
-    order('restore', (node) => cluster.restore(node)),
+    order('drain', (form) => cluster.drain(form.first('node'), ...form.all('node').slice(1))),
+    order('restore', (form) => cluster.restore(form.first('node'))),
     order('rebalance', () => cluster.rebalance()),
-    order('reshard', (shards) => cluster.reshard(Number(shards)), 'shards'),
+    order('reshard', (form) => cluster.reshard(Number(form.first('shards')))),
   ]
 }

@@ -1,6 +1,6 @@
 // `promhive cluster`: shows the state of a hive, and passes orders to it through any of its nodes. Exit codes: 0 success, 1 failure.
 import { Command } from 'commander'
-import { hasLeft } from '../../../protocols/http/node-states.ts'
+import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { natsFullText, type ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
@@ -9,6 +9,7 @@ import { largest } from '../../base/extremes.ts'
 import { ApiClient } from './api-client.ts'
 import { backUp, bytesOf } from './backup.ts'
 import { exitCodes, type ExitCode } from './check/io.ts'
+import { isDrainComplete } from './drain-progress.ts'
 import { giveToOwner, restoreBackup } from './restore-backup.ts'
 import { progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
@@ -52,8 +53,10 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     'print the answer of the API',
   )
   const noWait = ['--no-wait', 'do not wait until the copies are complete'] as const
-  verb('drain <node>', 'Moves all data and work of a node to others, so that it can be switched off.', (hive, node, { wait }) =>
-    hive.order('drain', node, wait !== false),
+  const drain: Command = verb(
+    'drain <node...>',
+    'Moves all data and work of nodes to others, so that they can be switched off.',
+    (hive, _, { wait }) => hive.drain(drain.args, wait !== false),
   ).option(...noWait)
   verb('restore <node>', 'Uses a drained node again.', (hive, node, { wait }) => hive.order('restore', node, wait !== false)).option(
     ...noWait,
@@ -125,11 +128,32 @@ class Hive {
     return exitCodes.success
   }
 
-  async order(what: 'drain' | 'restore' | 'rebalance' | 'reshard', argument: string, wait: boolean): Promise<ExitCode> {
+  async order(what: 'restore' | 'rebalance' | 'reshard', argument: string, wait: boolean): Promise<ExitCode> {
     const parameters: [string, string][] = what === 'rebalance' ? [] : [[what === 'reshard' ? 'shards' : 'node', argument]]
-    let status = (await this.#client.request('POST', `/api/v1/cluster/${what}`, parameters)).data as ClusterStatus
+    return this.#follow(await this.#give(what, parameters), ({ settled }) => !wait || settled)
+  }
+
+  async drain(names: readonly string[], wait: boolean): Promise<ExitCode> {
+    const parameters = names.map((name): [string, string] => ['node', name])
+    let status = await this.#give('drain', parameters)
+
+    // Servers before release 0.7.0 read only the first name
+    for (const name of names.slice(1)) {
+      const node = findNode(status.nodes, name)
+      if (node === undefined || node.state === 'member') status = await this.#give('drain', [['node', name]])
+    }
+    return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
+  }
+
+  async #give(order: string, parameters: [string, string][]): Promise<ClusterStatus> {
+    return (await this.#client.request('POST', `/api/v1/cluster/${order}`, parameters)).data as ClusterStatus
+  }
+
+  /** Prints the progress of an order, and then the status. */
+  async #follow(first: ClusterStatus, isDone: (status: ClusterStatus) => boolean): Promise<ExitCode> {
+    let status = first
     let printed = ''
-    while (wait && !status.settled) {
+    while (!isDone(status)) {
       const line = status.underWay.join(', ')
       if (line !== printed) this.#io.print(line)
       this.#io.flush()

@@ -1,5 +1,5 @@
 // The state of the hive for the API and /metrics, from this node's membership.
-import { currentNodes, hasLeft } from '../../../protocols/http/node-states.ts'
+import { currentNodes, findNode } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { withoutCredentials } from '../../model/net/url.ts'
@@ -31,11 +31,9 @@ export function clusterBackend(
   natsFull: () => string | null = () => null,
   warnings: () => readonly string[] = () => [],
 ): ClusterBackend {
-  /** Finds a node by name, or else by number. Nodes that have left may have the name of their replacement. */
   const find = (asked: string): ClusterNode => {
     const { nodes } = membership.table
-    const named = nodes.filter(({ name }) => name === asked)
-    const found = named.find((node) => !hasLeft(node)) ?? named.at(-1) ?? nodes.find(({ number }) => String(number) === asked)
+    const found = findNode(nodes, asked)
     if (found !== undefined) return found
     const names = [...new Set(nodes.map(({ name }) => name))].join(', ')
     throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, { node: asked })
@@ -49,7 +47,7 @@ export function clusterBackend(
     }),
     whyNotReady: () => membership.clocks.problem,
     copies: replicas,
-    drain: async (node) => membership.drain(find(node).number),
+    drain: async (...nodes) => membership.drain(...nodes.map((node) => find(node).number)),
     restore: async (node) => membership.restore(find(node).number),
     rebalance: () => membership.rebalance(),
     reshard: (shards) => membership.reshard(shards),

@@ -1,0 +1,39 @@
+// The changes to the table by which an operator drains nodes, or takes one back. Each returns null if there is nothing to change.
+import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { hasLeft, type NodeState } from '../../protocols/http/node-states.ts'
+import { PromhiveError } from '../../src/base/errors.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import { checkRoom } from './joining.ts'
+
+type Change = Pick<ClusterTable, 'nodes'>
+
+/** Throws NOT_FOUND, or BAD_REQUEST if no member would remain. */
+export function withDraining(table: ClusterTable, numbers: readonly NodeId[]): Change | null {
+  const drained = [...new Set(numbers)].map((number) => find(table, number)).filter(({ state }) => state === 'member')
+  if (drained.length === 0) return null
+
+  const change = withState(table, drained, 'draining')
+  if (change.nodes.some(({ state }) => state === 'member')) return change
+
+  const names = drained.map(({ name }) => name).join(', ')
+  const why = drained.length === 1 ? 'it is the last node' : 'they are the last nodes'
+  throw new PromhiveError('BAD_REQUEST', `cannot drain ${names}: ${why} of the hive`, { nodes: numbers })
+}
+
+/** Throws NOT_FOUND, or BAD_REQUEST if the hive is full. */
+export function withRestored(table: ClusterTable, number: NodeId): Change | null {
+  const node = find(table, number)
+  if (node.state === 'member') return null
+  if (hasLeft(node)) checkRoom(table, node.name, 'BAD_REQUEST')
+  return withState(table, [node], 'member')
+}
+
+function find(table: ClusterTable, node: NodeId): ClusterNode {
+  const found = nodeOf(table, node)
+  if (found === undefined) throw new PromhiveError('NOT_FOUND', `the hive has no node ${node}`, { node })
+  return found
+}
+
+function withState({ nodes }: ClusterTable, changed: readonly ClusterNode[], state: NodeState): Change {
+  return { nodes: nodes.map((node) => (changed.includes(node) ? { ...node, state } : node)) }
+}

@@ -1,0 +1,28 @@
+// Decides from the status of a hive how long `promhive cluster drain` waits.
+import { lostMs } from '../../../actors/membership/timers.ts'
+import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
+import { PromhiveError } from '../../base/errors.ts'
+
+/** Whether the drain of these nodes has ended. Throws UNAVAILABLE if it cannot end without a decision of the operator. */
+export function isDrainComplete(status: ClusterStatus, names: readonly string[]): boolean {
+  if (status.settled) return true
+
+  // A hive with a dead member may never settle
+  const leaving = names.flatMap((name) => findNode(status.nodes, name) ?? []).filter((node) => !hasLeft(node))
+  if (leaving.length === 0) return status.nodes.some((node) => !hasLeft(node) && !node.alive)
+
+  const lost = status.nodes.filter((node) => !hasLeft(node) && node.silentSeconds * 1000 > lostMs)
+  const holders = status.shards
+    .filter(({ ready }) => leaving.some(({ name }) => ready.includes(name)))
+    .filter(({ ready }) => ready.every((holder) => lost.some(({ name }) => name === holder)))
+    .flatMap(({ ready }) => ready)
+  const blocking = lost.filter(({ name, state }) => state === 'member' && holders.includes(name)).map(({ name }) => name)
+  if (blocking.length === 0 || status.cutOff) return false
+
+  throw new PromhiveError(
+    'UNAVAILABLE',
+    `cannot finish the drain: all replicas of some shards are on nodes that are down. It continues when you start ${blocking.join(', ')}. ` +
+      `To give up the older samples of these shards instead: promhive cluster drain ${[...names, ...blocking].join(' ')}`,
+  )
+}
