@@ -146,6 +146,8 @@ export class AlertingRule {
       const isNewer = known === undefined ? alert.state !== 'pending' || slotMs >= this.slotMs : supersedes(alert, known)
       // A record is written before its alerts are sent, so they may never have been
       if (isNewer) this.active.set(key, { ...alert, lastSentAtMs: null })
+      // The other node may have sent its outdated state to the Alertmanagers
+      else if (known !== undefined && known.state !== alert.state) known.lastSentAtMs = null
     }
     this.slotMs = Math.max(this.slotMs, slotMs)
     this.settleMemory()
@@ -413,7 +415,7 @@ export function shifted(alert: Alert, byMs: number): Alert {
 }
 
 /** Of two states that different nodes have for an alert, whether the first is the current one. */
-function supersedes(alert: Alert, other: Alert): boolean {
+export function supersedes(alert: Alert, other: Alert): boolean {
   const resolvedAtMs = (one: Alert): number => (one.replaced ?? one).resolvedAtMs ?? -Infinity
   if (resolvedAtMs(alert) > other.seenAtMs && resolvedAtMs(alert) > resolvedAtMs(other)) return true
   if (resolvedAtMs(other) > alert.seenAtMs) return false

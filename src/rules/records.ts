@@ -3,12 +3,13 @@
 //
 // A record belongs to the rule with its tenant, name and labels. Expression, file and group only break ties, so a rule keeps its alerts
 // when it is edited or moved. The node that evaluates a rule writes its record. If two nodes do, the higher version wins here, and the
-// rule merges that one into its own alerts.
-import { packRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
+// rule merges that one into its own alerts. The writer of the losing version adds its firing alerts to the winner (lost-alerts.ts).
+import { packRecord, unpackRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
 import { labelsHash } from '../base/xxhash64.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { mergePairs } from '../model/label-changes.ts'
 import type { Labels } from '../model/labels.ts'
+import { withLostAlerts } from './lost-alerts.ts'
 import type { RuleGroup, RuleOptions } from './options.ts'
 
 export type RecordsDependencies = Readonly<{
@@ -85,6 +86,8 @@ export class RuleRecords {
   readonly #byIdentity = new Map<string, Namesakes>()
   /** Entries that this node has written beside older nodes. They are published when the last of those has been upgraded. */
   readonly #unpublished = new Set<RecordEntry>()
+  /** Entries with firing alerts that this process has written. */
+  readonly #ownFiring = new WeakSet<RecordEntry>()
   /** Entries with `incompleteUntilMs`. */
   readonly #incomplete = new Set<RecordEntry>()
   /** The records of rules that reloads have removed, the latest first. */
@@ -156,6 +159,7 @@ export class RuleRecords {
     const version = Math.max(record.slotMs, (namesakes.entries.get(id)?.version ?? 0) + 1)
     const entry: RecordEntry = { kind: 'record', ...rule, id, version, body, ...(incompleteUntilMs > 0 && { incompleteUntilMs }) }
     this.#put(namesakes, entry)
+    if (record.alerts.some(({ state }) => state === 'firing')) this.#ownFiring.add(entry)
     if (this.#deps.hasOlderNodes()) this.#unpublished.add(entry)
     else if (body.length <= publishedBytesMax) this.#deps.publish(entry)
     return entry
@@ -174,7 +178,14 @@ export class RuleRecords {
     if (known !== undefined && (entry.version - known.version || Buffer.compare(entry.body, known.body)) <= 0) return false
     if (known?.place !== entry.place || known.exprHash !== entry.exprHash) namesakes.ids = null
     this.#put(namesakes, entry)
+    if (known !== undefined && this.#ownFiring.has(known)) this.#keepAlerts(known, entry)
     return true
+  }
+
+  #keepAlerts(own: RecordEntry, winner: RecordEntry): void {
+    const { identity, place, exprHash, id, incompleteUntilMs } = winner
+    const record = withLostAlerts(unpackRecord(winner.body), unpackRecord(own.body))
+    if (record !== null) this.write({ identity, place, exprHash }, id, record, incompleteUntilMs)
   }
 
   /** The entries that belong on the disk and on other nodes. */

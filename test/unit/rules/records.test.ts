@@ -220,3 +220,21 @@ describe('limits', () => {
     expect([node.sent.length, idsOf(node.records), node.records.find(rule('g1'), 7).version]).toEqual([0, [8], 1])
   })
 })
+
+describe('when the record of the other side of a partition wins', () => {
+  const firing = { ...pendingAlert(['alertname', 'Down'], [], 1, 1_000), state: 'firing', firedAtMs: 1_000, validUntilMs: 241_000 }
+  const resolvedAt = (resolvedAtMs) => ({ ...firing, state: 'inactive', seenAtMs: resolvedAtMs - 1, resolvedAtMs })
+
+  it.each([
+    { name: 'an alert that it lacks is added', winner: record(2_000), states: ['firing'] },
+    { name: 'an earlier resolution is replaced', winner: record(2_000, { alerts: [resolvedAt(500)] }), states: ['firing'] },
+    { name: 'a later resolution stays', winner: record(2_000, { alerts: [resolvedAt(1_500)] }), states: ['inactive'] },
+    { name: 'an alert that has expired is left out', winner: record(241_000), states: [] },
+  ])('$name', ({ winner, states }) => {
+    const [loser, other] = [nodeOf(), nodeOf()]
+    loser.records.write(rule('g1'), 1, record(1_000, { alerts: [firing] }))
+    loser.records.merge(other.records.write(rule('g1'), 1, winner))
+    for (const sent of loser.sent) other.records.merge(sent)
+    expect(unpackRecord(other.records.find(rule('g1'), 1).body).alerts.map(({ state }) => state)).toEqual(states)
+  })
+})
