@@ -89,8 +89,10 @@ export interface Membership {
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
   /** Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the table. */
   readonly isPartitioned: boolean
-  /** Whether this node is partitioned and reaches less than half of the nodes. It then takes over no work, so some may be left undone. */
+  /** Whether this node is partitioned and may take over no work (unreached-nodes.ts), so that some may be left undone. */
   readonly isIsolated: boolean
+  /** Whether a node is dead or unreachable, and the nodes on this side do its work. Unlike `isAlive`, this works without NATS. */
+  isTakenOver(node: NodeId): boolean
   /** Whether an established member knows that this node has joined, so that it may accept writes (member-machine.ts). */
   readonly isAdmitted: boolean
   /** Set once this process must stop acting as a member, with the reason in words. `onChange` reports it. */

@@ -163,7 +163,11 @@ export class NodeMembership implements Membership {
   }
 
   get isIsolated(): boolean {
-    return this.#unreached.isMinority
+    return this.#unreached.isIsolated
+  }
+
+  isTakenOver(node: NodeId): boolean {
+    return !this.#assigner.works(node)
   }
 
   get isAdmitted(): boolean {

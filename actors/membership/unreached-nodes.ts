@@ -1,20 +1,20 @@
 // Detects dead nodes during a NATS outage, when there are no heartbeats and their targets and rule groups would be left to nobody.
-// Partitioned nodes poll each other by HTTP. They take over the work of a node that does not respond, provided that the responding nodes
-// are at least half of the hive, and that none is connected to NATS. The unresponsive node may be alive behind a network partition and do
-// the work too, which does less harm than alerting rules that nobody evaluates.
+// Partitioned nodes poll each other by HTTP. If none is connected to NATS, they take over the work of the nodes that do not respond,
+// provided that they have an in-sync replica of every shard, or are at least half of the hive. An unresponsive node may be alive behind a
+// network partition and do the work too, which does less harm than alerting rules that nobody evaluates.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Membership } from './membership.ts'
-import { unresponsiveMs } from './timers.ts'
+import { heartbeatEveryMs, partitionedMs, unresponsiveMs } from './timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
 export class UnreachedNodes {
   /** Null until this node can send requests to the others. */
   others: FindOthers | null = null
-  /** Whether the last poll reached less than half of the hive, and none of the reached nodes was connected to NATS. */
-  isMinority = false
+  /** Whether the last poll reached too few nodes for a takeover, and none of them was connected to NATS. */
+  isIsolated = false
   readonly #clock: Clock
   readonly #logger: Logger
   /** For each node, when the first of its consecutive failed requests was sent. */
@@ -32,6 +32,13 @@ export class UnreachedNodes {
     return this.#down.has(node)
   }
 
+  /** For how long a node that was found dead may not have been working; 0 for other nodes. */
+  idleMs(node: NodeId): number {
+    // Polls begin only when this node has noticed that it is partitioned
+    const unnoticedMs = partitionedMs + heartbeatEveryMs
+    return this.has(node) ? this.#clock.monotonicMs() - this.#failingSinceMs.get(node)! + unnoticedMs : 0
+  }
+
   hear(node: NodeId): void {
     this.#failingSinceMs.delete(node)
     this.#down.delete(node)
@@ -39,7 +46,7 @@ export class UnreachedNodes {
 
   /** To be called with every heartbeat. */
   async poll(membership: Pick<Membership, 'isPartitioned' | 'table'>): Promise<void> {
-    this.isMinority &&= membership.isPartitioned
+    this.isIsolated &&= membership.isPartitioned
     if (this.#isPolling || this.others === null || !membership.isPartitioned) return
     this.#isPolling = true
     const startMs = this.#clock.monotonicMs()
@@ -47,8 +54,9 @@ export class UnreachedNodes {
     // heartbeats may have come meanwhile
     if (!membership.isPartitioned) return
     const nodes = currentNodes(membership.table)
-    const mayTakeOver = hearing === 0 && 2 * unresponsive.length <= nodes.length
-    this.isMinority = hearing === 0 && !mayTakeOver
+    const hasAllShards = membership.table.rows.every(({ ready }) => ready.some((node) => !unresponsive.includes(node)))
+    const mayTakeOver = hearing === 0 && (hasAllShards || 2 * unresponsive.length <= nodes.length)
+    this.isIsolated = hearing === 0 && !mayTakeOver
     for (const { number, name } of nodes) {
       if (hearing > 0 || !unresponsive.includes(number)) this.hear(number)
       else if (!this.#failingSinceMs.has(number)) this.#failingSinceMs.set(number, startMs)

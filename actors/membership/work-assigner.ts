@@ -22,7 +22,7 @@ type WorkAssignerDependencies = Readonly<{
   bus: Bus
   clock: Clock
   liveness: Liveness
-  unreached: Pick<UnreachedNodes, 'has'>
+  unreached: Pick<UnreachedNodes, 'has' | 'idleMs'>
   sendHeartbeat: () => void
 }>
 
@@ -164,7 +164,7 @@ export class WorkAssigner {
 
   /** The wall time from which a node that has just stopped working may have left gaps; Infinity for other nodes. */
   #stoppedMs(node: NodeId): number {
-    const idleMs = this.#liveness.idleMs(node)
+    const idleMs = Math.max(this.#liveness.idleMs(node), this.#deps.unreached.idleMs(node))
     if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
     const nowMs = this.#deps.clock.nowMs()
     // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival suggests.

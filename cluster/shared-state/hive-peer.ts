@@ -22,9 +22,9 @@ export type GossipHive = Readonly<{
     number: NodeId
     table: ClusterTable
     wasDrained: boolean
-    isPartitioned: boolean
+    isIsolated: boolean
     fence: object | null
-    isAlive(node: NodeId): boolean
+    isTakenOver(node: NodeId): boolean
     sinceHeartbeatMs(node: NodeId): number
   }>
   request: (node: NodeId, request: GossipRequest, timeoutMs: number) => Promise<GossipResponse>
@@ -99,7 +99,7 @@ export class HivePeer {
     const { membership } = this.#hive
     const nowMs = this.#clock.monotonicMs()
     const mayBeWorking = ([node, { downMs }]: [NodeId, HiveLink]): boolean =>
-      membership.isPartitioned || membership.isAlive(node) || nowMs - downMs < takeoverMs
+      membership.isIsolated || !membership.isTakenOver(node) || nowMs - downMs < takeoverMs
     return !this.isMember || this.#linksThatAre('down').some(mayBeWorking)
   }
 

@@ -10,6 +10,8 @@ export type HiddenAppends = Readonly<{
   unfinished: readonly EntryRange[]
   /** The newest record of each shard whose appends have stopped waiting for its ack. Releases up to 0.5 omit it. */
   unacked?: readonly (readonly [shard: number, sequence: number])[]
+  /** Whether the publisher has so many spooled records that replicas may lack them for long. Releases up to 0.6 omit it. */
+  hasBacklog?: boolean
 }>
 
 /** One node's part of a read index. `led`: the shards for which it has all acknowledged records. */

@@ -253,7 +253,7 @@ export class QueryService {
     return this.#request({ ...input, ...(scope && { scope }), bucket: { isRule: !isOfClient(origin) } }, range, 'vector')
   }
 
-  /** The newest float of each matching series in the range, which may be a staleness marker. */
+  /** For rules: the newest float of each matching series in the range, which may be a staleness marker. */
   async selectLast(
     matchers: readonly Matcher[],
     startMs: number,
@@ -262,6 +262,7 @@ export class QueryService {
     scope?: readonly Matcher[],
   ): Promise<LastSamples> {
     const read = new Read(signal)
+    read.isOfRule = true
     const responses = await withScope(this.queryable, scope).lastFloats({ matchers, startMs, endMs }, read)
     const lacks = read.lacks.length === 0 ? {} : { lacks: read.lacks }
     if (responses.length === 1) return { ...responses[0]!, ...lacks }
@@ -454,6 +455,7 @@ export class QueryService {
     const isolate = async (): Promise<Visibility> =>
       this.#options.isolation?.(signal.rank.priority === priorities.rule ? request.startMs : undefined) ?? { isolation: [] }
     const read = new Read(signal, origin?.span ?? null)
+    read.isOfRule = origin !== null && 'ruleGroup' in origin
     if (direct === null) return this.#inStages<T>(queryable, request, signal, read, isolate)
     const visibility = await isolate()
     read.index = visibility.index

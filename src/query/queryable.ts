@@ -62,6 +62,8 @@ export class Read {
   readonly signal: Cancellation
   readonly span: Span | null
   index: ReadIndex | undefined
+  /** See GapsOptions. */
+  isOfRule = false
   readonly #lacks = new Set<string>()
   readonly #warnings = new Set<string>()
   readonly #infos = new Set<string>()

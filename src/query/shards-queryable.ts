@@ -18,7 +18,7 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
     return responses
   }
   const stored = <Q extends Readonly<{ startMs: number }>, A>(operation: Operation<Q, A>, request: Q, read: Read): Promise<A[]> =>
-    requestAll(operation, request, new Gaps(request), read)
+    requestAll(operation, request, new Gaps({ startMs: request.startMs, isOfRule: read.isOfRule }), read)
   const direct = holders === workers ? loneReads(workers) : replicaReads(workers, holders)
   return {
     latest: (request, read) => stored(operations.latest, request, read),
@@ -30,7 +30,7 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
     isLocal: () => holders === workers,
     pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
     async leaves(stage, query, read) {
-      return { results: await requestAll(operations.runLeaves, stage, gapsOf(stage.leaves, query), read), overlays: [], hidden: [] }
+      return { results: await requestAll(operations.runLeaves, stage, gapsOf(stage.leaves, query, read), read), overlays: [], hidden: [] }
     },
     async series(selection, read) {
       const responses = await stored(operations.series, selection, read)
@@ -64,8 +64,9 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
 }
 
 /** Returns a collector for the data that the leaves cannot read. For a rule, a range is unreadable if any part of it is. */
-export function gapsOf(leaves: readonly Leaf[], { form }: QueryRequest): Gaps {
+export function gapsOf(leaves: readonly Leaf[], { form }: QueryRequest, { isOfRule }: Read): Gaps {
   return new Gaps({
+    isOfRule,
     startMs: smallest(leaves.map(({ startMs }) => startMs)),
     needsWholeRange: form === 'vector' && leaves.some(({ work, grid }) => work.kind !== 'lookback' || grid.steps > 1),
   })

@@ -19,7 +19,7 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
       read.note({ warnings: history.warnings() })
       const bucket = await history.stage(stage.leaves, query)
       const local = await inner.leaves({ ...stage, leaves: bucket.localLeaves }, query, read)
-      const gaps = gapsOf(stage.leaves, query)
+      const gaps = gapsOf(stage.leaves, query, read)
       const past = await bucket.read(
         plainResults(local.results),
         localStorage(holders, stage.remote?.flat() ?? [], gaps, read.signal),

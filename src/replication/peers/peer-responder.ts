@@ -150,7 +150,7 @@ export class PeerResponder {
       case 'ping':
         return this.#deps.clock.monotonicMs() - this.#startMs
       case 'appends':
-        return this.#deps.appender.hidden()
+        return { ...this.#deps.appender.hidden(), ...(this.#deps.own.hasBacklog && { hasBacklog: true }) }
       case 'look':
         return this.#deps.own.view(request.shards, request.revision)
     }

@@ -13,7 +13,7 @@ import type { Clock } from '../../ports/clock.ts'
 
 export type AppendReportsDependencies = Readonly<{
   bus: Bus
-  membership: Pick<Membership, 'isAlive' | 'isPartitioned' | 'slowPartOf'>
+  membership: Pick<Membership, 'isAlive' | 'isTakenOver' | 'isPartitioned' | 'slowPartOf'>
   clock: Clock
   requestByHttp: (node: NodeId, timeoutMs: number) => Promise<HiddenAppends>
 }>
@@ -87,7 +87,9 @@ export class AppendReports {
 
   /** An unresponsive node gets one request at a time, which continues after `unresponsiveWaitMs`, so that a late response counts too. */
   async #byHttp(unresponsiveWaitMs: number): Promise<HiddenAppends | null> {
-    if (this.#state === 'responsive') return this.#request()
+    // A node without heartbeats may still be working behind a partition, but is more likely dead
+    if (this.#state === 'responsive')
+      return this.#deps.membership.isTakenOver(this.#node) ? this.#within(retryWaitMs, this.#request()) : this.#request()
     if (this.#state === 'retrying') return null
     this.#state = 'retrying'
     return this.#within(unresponsiveWaitMs, this.#request())

@@ -6,8 +6,7 @@
 // If all in-sync replicas of a shard fail, this node polls the others over HTTP for their views: what each knows about the table and the
 // ends of the logs. It then makes a last attempt, in which nodes that are partitioned from NATS may respond too, if they have every record
 // that any node knows of. If that fails as well, it reads a partial replica. Unreadable shards and possibly missing samples are reported to
-// the caller as gaps (src/storage/shared/gaps.ts).
-import { currentNodes, hasLeft } from '../../../protocols/http/node-states.ts'
+// the caller as gaps (src/storage/shared/gaps.ts). While NATS is known to be down, a query begins with the poll.
 import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -15,8 +14,7 @@ import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { nextToSplit } from '../../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
-import { decodeTable, totalOf, type ClusterNode } from '../../../protocols/bus/cluster-table.ts'
-import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
+import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type LocalRead, type Operation, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
@@ -30,6 +28,8 @@ import { operationRequest } from '../peers/operation-request.ts'
 import type { ReadIndex, Visibility } from '../../storage/shared/isolation.ts'
 import { priorities } from '../../base/query-memory/pool.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
+import type { HiveView } from './hive-view.ts'
+import { ViewPoller } from './view-poller.ts'
 import { ReplicaChoice } from './replica-choice.ts'
 import type { OwnReplicas } from './replica-responder.ts'
 import { narrowIsolation } from './shard-isolation.ts'
@@ -38,11 +38,9 @@ import { assert } from '../../base/assert.ts'
 
 /** The delay before the poll for the last attempt. Most broken connections are restored within this time. */
 const againMs = 250
-/** The timeout for polling a node that was recently unreachable. It must exceed `replyMs`, the time that the node may wait for NATS. */
-const pollUnresponsiveMs = 1_300
 /** How long a query waits for the check whether NATS responds. */
 const probeMs = 500
-/** How often the nodes of an unavailable shard are pinged, and how often an unreachable node is polled again. */
+/** How often the nodes of an unavailable shard are pinged. */
 const pingEveryMs = 5_000
 /**
  * How long a query waits for the pings of an unavailable shard's nodes. The wait is short, because a request to a dead host takes seconds
@@ -59,31 +57,6 @@ type Share = {
   accepted?: Loss[]
   index?: ReadIndex | undefined
 }
-/** The merged views of all nodes that responded to a poll. */
-type View = Readonly<{
-  /** By shard: the highest offset that a query may already have seen. */
-  ends: ReadonlyMap<number, number>
-  /** Nodes that are partitioned from the NATS servers. */
-  partitioned: ReadonlySet<number>
-  /** Shards for which NATS has confirmed the end of the log. */
-  sure: ReadonlySet<number>
-  /** Shards whose log NATS has lost. Another replica may have more records, even a replica that the table no longer lists. */
-  lost: ReadonlySet<number>
-  /**
-   * Shards whose last records may be known to no node. The records' writer and the node that acked them may both have crashed, and have not
-   * reached NATS since to learn where the log ends.
-   */
-  forgotten: ReadonlySet<number>
-  /** By shard and node: wall time until which the replica had received all records. */
-  completeMs: ReadonlyMap<number, ReadonlyMap<number, number>>
-  /**
-   * Shards that may have records of which no responding node knows: a member did not respond, or an in-sync replica was removed from the
-   * table and none of the others is known to be complete up to that time.
-   */
-  outdated: ReadonlySet<number>
-  /** By node: the shards whose replica lacks records that writers have spooled. */
-  lacksSpooled: ReadonlyMap<number, readonly number[]>
-}>
 
 /** The hive's `SeriesHolders`: lets a query read the series of all nodes in the same way as those of the local storage workers. */
 export class HiveHolders implements SeriesHolders {
@@ -93,15 +66,7 @@ export class HiveHolders implements SeriesHolders {
   readonly #clock: Clock
   /** By shard: its leader, and when that node became the leader. */
   readonly #leaders: { node: NodeId; sinceMs: number }[] = []
-  /**
-   * By shard: the in-sync replicas, and the wall time when one was last removed. The removed replica may have had records that the rest
-   * lack.
-   */
-  readonly #replicas: Readonly<{ ready: readonly NodeId[]; droppedMs: number }>[] = []
-  /** By node: until when queries avoid the node after a request has failed to reach it. */
-  readonly #unresponsiveUntilMs = new Map<number, number>()
-  /** By node: when a poll for its view last failed. */
-  readonly #polledMs = new Map<number, number>()
+  readonly #poller: ViewPoller
   /**
    * Unavailable shards: all their in-sync replicas failed a query's last attempt. Later queries that accept gaps do not try these replicas
    * until one of their nodes sends heartbeats or responds to a ping.
@@ -119,17 +84,16 @@ export class HiveHolders implements SeriesHolders {
     this.#own = deps.own
     this.#peers = deps.peers
     this.#clock = deps.clock
+    this.#poller = new ViewPoller(deps)
     this.#choice = new ReplicaChoice(deps.membership, deps.clock)
     this.#membership.table.rows.forEach(({ ready }, shard) => {
       this.#leaders[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
-      this.#replicas[shard] = { ready, droppedMs: -Infinity }
     })
     // A leader is trusted to have all records only after it has led for `settledMs`. Follow every change of the membership, so that this
     // time starts again for a leader that was briefly down, even if no query ran during its absence.
     this.#membership.onChange(() => {
       for (const shard of this.#membership.table.rows.keys()) {
         this.#leaderOf(shard)
-        this.#replicasOf(shard)
         if (!this.#isLost(shard)) this.#lost.delete(shard)
       }
     })
@@ -141,6 +105,14 @@ export class HiveHolders implements SeriesHolders {
 
   appendsOf(node: NodeId, timeoutMs: number): Promise<HiddenAppends> {
     return this.#peers.request(node, { kind: 'appends' }, timeoutMs)
+  }
+
+  hasBacklog(): boolean {
+    return this.#own.hasBacklog
+  }
+
+  noteBacklog(): void {
+    this.#poller.mayLackSpooled = true
   }
 
   holdsAll(): boolean {
@@ -202,21 +174,24 @@ export class HiveHolders implements SeriesHolders {
       )
       open = open.filter((shard) => !lost.includes(shard))
     }
-    if (this.#own.quietMs > partitionedMs && !this.#membership.isPartitioned) await this.#probe()
-    let view: View | null = null
+    if (this.#own.quietMs > partitionedMs && !this.#isWithoutLogs) await this.#probe()
+    let view: HiveView | null = null
+    let hasRetried = false
     const read = new Set<ShardId>()
     while (open.length > 0) {
       // A replica that has split refuses requests that assume the old number of shards, so the earlier failures may no longer apply.
       if (followSplits()) {
         failures.clear()
         view = null
+        hasRetried = false
       }
       if (gaps !== undefined) open = open.filter((shard) => !this.#isOwed(shard, gaps))
-      if (view === null && failures.size > 0 && open.some(hasFailed)) {
-        failures.clear()
+      if (!hasRetried && failures.size > 0 && open.some(hasFailed)) {
+        hasRetried = true
         if (!this.#membership.isPartitioned) await this.#clock.sleep(againMs)
-        view = await this.#poll(open)
-      } else if (this.#isSplitting && open.some(hasFailed)) await this.#poll(open)
+        view = await this.#prepareLastAttempt(open, failures, gaps)
+      } else if (view === null && this.#needsView) view = await this.#prepareLastAttempt(open, failures, gaps)
+      else if (this.#isSplitting && open.some(hasFailed)) await this.#poller.poll(open)
       if (total < this.#membership.table.rows.length) continue
       const { shares, without } = this.#shares(open, failures, view, losses, index, signal)
       if (without.length > 0) {
@@ -238,13 +213,7 @@ export class HiveHolders implements SeriesHolders {
             assert(!read.has(shard), 'a query has read a shard twice, and would count its series twice')
             read.add(shard)
           }
-          for (const shard of gaps === undefined || view === null ? [] : shards) {
-            if (view!.lacksSpooled.get(node)?.includes(shard) === true) gaps!.lacksSpooled(shard)
-            if (view!.lost.has(shard)) gaps!.lacksLog(shard)
-            else if (view!.sure.has(shard)) continue
-            else if (view!.forgotten.has(shard)) gaps!.lacksNewest(shard)
-            else if (view!.outdated.has(shard)) gaps!.lacksSince(shard, view!.completeMs.get(shard)?.get(node) ?? 0)
-          }
+          if (gaps !== undefined) for (const shard of shards) view?.noteGaps(gaps, shard, node)
           return appendAll(responses, outcome.value)
         }
         const reason: unknown = outcome.reason
@@ -256,7 +225,7 @@ export class HiveHolders implements SeriesHolders {
         // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing it. A node that was
         // preferred to the leader and only refused is not excluded, because it may still answer for the shards that it leads.
         if (!isOptional || 'node' in reason.detail) failures.set(node, reason.message)
-        if ('node' in reason.detail) this.#unresponsiveUntilMs.set(node, this.#clock.monotonicMs() + absentPeerMs)
+        if ('node' in reason.detail) this.#poller.noteUnreached(node)
         appendAll(open, shards)
       })
     }
@@ -302,10 +271,11 @@ export class HiveHolders implements SeriesHolders {
   /**
    * After a shard's log was lost and replaced, some nodes may have samples that they have yet to append to the new log. Adds a gap if such
    * samples may lie in the query's range. Returns whether the shard must be skipped, because the query needs the whole range.
+   * Rules do without these samples, because their node may be dead for days.
    */
   #isOwed(shard: ShardId, gaps: Gaps): boolean {
     const untilMs = owedUntilMs(this.#membership, shard)
-    if (untilMs <= gaps.startMs) return false
+    if (untilMs <= gaps.startMs || gaps.isOfRule) return false
     if (gaps.needsWholeRange) gaps.lacksAll(shard)
     else gaps.lacksBefore(shard, untilMs)
     return gaps.needsWholeRange
@@ -373,13 +343,16 @@ export class HiveHolders implements SeriesHolders {
 
   #request<Q, A>(
     { node, shards, isLookedUp, accepted, index }: Share,
-    view: View | null,
+    view: HiveView | null,
     operation: Operation<Q, A>,
     request: Q,
     signal?: Cancellation,
     partial?: Readonly<{ total: number | undefined }>,
   ): Promise<A[]> {
-    const offsets = shards.map((shard) => Math.max(this.#own.written(shard), view?.ends.get(shard) ?? 0, index?.offsets[shard] ?? 0))
+    const offsets = shards.map((shard) => {
+      const stuckAt = view?.stuckAt(shard, node)
+      return stuckAt ?? Math.max(this.#own.written(shard), view?.endOf(shard) ?? 0, index?.offsets[shard] ?? 0)
+    })
     const { total } = partial ?? { total: totalOf(this.#membership.table) }
     const about = {
       shards,
@@ -397,94 +370,28 @@ export class HiveHolders implements SeriesHolders {
     return this.#peers.request(node, mayNarrow ? narrowIsolation(whole) : whole, longDeadlineMs, signal)
   }
 
-  /** Polls all reachable nodes and merges their views, because this node may have missed table changes and new records. */
-  async #poll(shards: readonly ShardId[]): Promise<View> {
-    const { table, number } = this.#membership
-    const ends = new Map<number, number>()
-    const partitioned = new Set<number>()
-    const sure = new Set<number>()
-    const lost = new Set<number>()
-    const completeMs = new Map(shards.map((shard) => [shard, new Map<number, number>()]))
-    const reached = new Set<number>()
-    const spooled: SpooledId[] = []
-    const forgetful = shards.map((): number[] => [])
-    const sendRequest = async (node: NodeId): Promise<void> => {
-      const request = { kind: 'look', shards, revision: table.revision } as const
-      const own = node === number
-      const deadlineMs = this.#isReached(node) ? viewDeadlineMs : pollUnresponsiveMs
-      const view = await (own ? this.#own.view(shards, table.revision) : this.#peers.request(node, request, deadlineMs)).catch(
-        (thrown: unknown) => {
-          this.#polledMs.set(node, this.#clock.monotonicMs())
-          throw thrown
-        },
-      )
-      this.#unresponsiveUntilMs.delete(node)
-      reached.add(node)
-      if (view.isCutOff) partitioned.add(node)
-      appendAll(spooled, view.kept)
-      shards.forEach((shard, i) => {
-        ends.set(shard, Math.max(view.ends[i]!, ends.get(shard) ?? 0))
-        completeMs.get(shard)!.set(node, view.completeMs[i]!)
-        if (view.isSure[i] === true) sure.add(shard)
-        if (view.isLost[i] === true) lost.add(shard)
-        if (view.isForgotten[i] === true) forgetful[i]!.push(node)
-      })
-      if (view.table !== null) this.#membership.learn(decodeTable(view.table))
-    }
-    const isWorthIt = (node: NodeId): boolean =>
-      this.#isReached(node) || this.#clock.monotonicMs() - (this.#polledMs.get(node) ?? -Infinity) > pingEveryMs
-    const members = currentNodes(table)
-    const nodes = members.filter((one) => one.number === number || isWorthIt(one.number))
-    // Nodes that fail are left out of the view.
-    await Promise.allSettled(nodes.map((one) => sendRequest(one.number)))
-    // Any member that did not respond may have written unknown records, even one that counts as down: it may have restarted on the other
-    // side of a partition.
-    const isUnreached = (node: ClusterNode): boolean => !hasLeft(node) && !reached.has(node.number)
-    // The poll may have brought a newer table with more nodes.
-    const isAnyUnreached = table.nodes.some(isUnreached) || this.#membership.table.nodes.some(isUnreached)
-    const isOutdated = (shard: ShardId): boolean => {
-      const { ready, droppedMs } = this.#replicasOf(shard)
-      return isAnyUnreached || ready.every((node) => (completeMs.get(shard)!.get(node) ?? 0) < droppedMs)
-    }
-    const isForgotten = (shard: ShardId, i: number): boolean => {
-      const { ready } = table.rows[shard]!
-      return forgetful[i]!.length >= Math.min(2, ready.length) && forgetful[i]!.some((node) => ready.includes(node))
-    }
-    const lacksSpooled = await this.#lacksSpooled(reached, spooled)
-    return {
-      lacksSpooled,
-      ends,
-      partitioned,
-      sure,
-      lost,
-      forgotten: new Set(shards.filter(isForgotten)),
-      completeMs,
-      outdated: new Set(shards.filter(isOutdated)),
-    }
+  /** Polls the nodes for a last attempt, in which only those count as failed that are known to be gone. */
+  async #prepareLastAttempt(shards: readonly ShardId[], failures: Map<NodeId, string>, gaps: Gaps | undefined): Promise<HiveView> {
+    const view = await this.#poller.poll(shards, { acceptsStuck: gaps !== undefined && this.#isWithoutLogs })
+    failures.clear()
+    for (const { number, name } of this.#membership.table.nodes) if (this.#poller.isGone(number)) failures.set(number, `${name} is down`)
+    return view
   }
 
-  /**
-   * Returns, by node, the shards whose replica lacks the newest spooled record of some writer. Writers send such records as hinted records,
-   * but a node that has restarted or was unreachable gets them late.
-   */
-  async #lacksSpooled(reached: ReadonlySet<number>, spooled: readonly SpooledId[]): Promise<Map<number, readonly number[]>> {
-    const { table, number } = this.#membership
-    const request = async (node: NodeId): Promise<[number, readonly number[]]> => {
-      const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
-      const all = after.map(({ shard }) => shard)
-      if (after.length === 0 || !reached.has(node)) return [node, all]
-      const response =
-        node === number ? this.#own.lacks(after) : this.#peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
-      return [node, await response.catch(() => all)]
-    }
-    return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
+  /** Whether a first attempt would only wait for NATS, or could read a replica that lacks spooled records without noticing it. */
+  get #needsView(): boolean {
+    return this.#isWithoutLogs || this.#own.hasBacklog || this.#poller.mayLackSpooled
+  }
+
+  get #isWithoutLogs(): boolean {
+    return this.#membership.isPartitioned || this.#own.areLogsDown
   }
 
   /** Chooses a node for each shard. `without` lists the shards whose in-sync replicas have all failed. */
   #shares(
     shards: readonly ShardId[],
     failures: ReadonlyMap<number, string>,
-    view: View | null,
+    view: HiveView | null,
     losses: QueryLosses,
     index: ReadIndex | undefined,
     signal: Cancellation | undefined,
@@ -502,16 +409,14 @@ export class HiveHolders implements SeriesHolders {
         shard,
         ready.filter((node) => !failures.has(node)),
       )
-      const inSync = unfailed.filter((node) => view?.lacksSpooled.get(node)?.includes(shard) !== true)
-      const left = inSync.length > 0 ? inSync : unfailed
-      const hearing = left.filter((one) => view?.partitioned.has(one) !== true)
-      const best = this.#best(hearing.length > 0 ? hearing : left)
+      const left = view?.preferred(shard, unfailed) ?? unfailed
+      const best = this.#best(left)
       if (best === undefined) {
         without.push(shard)
         continue
       }
       defaults.set(shard, best)
-      if (hasChoice) candidates.set(shard, left.filter((node) => membership.isAlive(node) && this.#isReached(node))) // prettier-ignore
+      if (hasChoice) candidates.set(shard, left.filter((node) => membership.isAlive(node) && this.#poller.isReached(node))) // prettier-ignore
     }
     const chosen = this.#choice.choose(candidates, isIndexed && reservationOf(signal)?.rank.priority === priorities.rule)
     for (const [shard, best] of defaults) {
@@ -543,7 +448,7 @@ export class HiveHolders implements SeriesHolders {
   /** Picks the replica to query. A recently unreachable node comes last, because it may again take seconds to fail. */
   #best(nodes: readonly NodeId[]): number | undefined {
     const { isPartitioned, number } = this.#membership
-    const isReached = (node: NodeId): boolean => this.#isReached(node)
+    const isReached = (node: NodeId): boolean => this.#poller.isReached(node)
     // A partitioned node misses other nodes' writes, so it prefers their replicas to its own.
     if (isPartitioned) return nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
     const alive = nodes.filter((node) => this.#membership.isAlive(node))
@@ -553,18 +458,6 @@ export class HiveHolders implements SeriesHolders {
   /** False while NATS may be down, because only a leader can respond without NATS. */
   get #mayReadFollowers(): boolean {
     return !this.#membership.isPartitioned && this.#own.quietMs <= partitionedMs && this.#clock.monotonicMs() >= this.#leadersOnlyUntilMs
-  }
-
-  /** False for `absentPeerMs` after a query failed to reach the node, unless it has responded to a poll since. */
-  #isReached(node: NodeId): boolean {
-    return this.#clock.monotonicMs() > (this.#unresponsiveUntilMs.get(node) ?? -Infinity)
-  }
-
-  #replicasOf(shard: ShardId): Readonly<{ ready: readonly NodeId[]; droppedMs: number }> {
-    const { ready } = this.#membership.table.rows[shard]!
-    const known = this.#replicas[shard] ?? { ready, droppedMs: -Infinity }
-    const droppedMs = known.ready.every((node) => ready.includes(node)) ? known.droppedMs : this.#clock.nowMs()
-    return (this.#replicas[shard] = { ready, droppedMs })
   }
 
   #leaderOf(shard: ShardId): Readonly<{ node: NodeId; sinceMs: number }> {

@@ -20,7 +20,7 @@ type Hive = Readonly<{ bus: Bus; membership: Membership; holders: SeriesHolders;
 export function isolationSource(own: () => HiddenAppends, clock: Clock, hive: Hive | null): (ruleTimeMs?: number) => Promise<Visibility> {
   if (hive === null) return async () => ({ isolation: [own()] })
   const { bus, membership, holders, metrics } = hive
-  const report = (): AppendReport => ({ ...own(), progress: holders.progress?.() })
+  const report = (): AppendReport => ({ ...own(), progress: holders.progress?.(), ...(holders.hasBacklog?.() && { hasBacklog: true }) })
   serve(bus, subjects.appends(membership.number), report)
   const waited = metrics.counter(
     'promhive_cluster_isolation_wait_seconds_total',
@@ -44,15 +44,16 @@ export function isolationSource(own: () => HiddenAppends, clock: Clock, hive: Hi
       return [number, await (isRule ? peer.forRule(ruleTimeMs) : peer.forClient())] as const
     })
     const reports = new Map(await Promise.all(requests))
+    if (reports.values().some((one) => one?.hasBacklog === true)) holders.noteBacklog!()
     reports.set(membership.number, report())
     if (isRule) {
       waited.inc((clock.monotonicMs() - startMs) / 1000)
-      if (table.nodes.some(({ number, state }) => state !== 'left' && reports.get(number) === null && membership.isAlive(number)))
+      if (table.nodes.some(({ number, state }) => state !== 'left' && reports.get(number) === null && !membership.isTakenOver(number)))
         missed.inc()
     }
     const isolation = [...reports.values()]
       .filter((one) => one !== null)
-      .map(({ progress: _, unacked, ...hidden }) => ({ ...hidden, ...(isRule && unacked && { unacked }) }))
+      .map(({ progress: _progress, hasBacklog: _hasBacklog, unacked, ...hidden }) => ({ ...hidden, ...(isRule && unacked && { unacked }) }))
     return { isolation, index: readIndex(table, reports) }
   }
 }

@@ -36,6 +36,10 @@ export interface OwnReplicas {
   progress(): ShardProgress | null
   /** How long JetStream has not responded or has accepted no records. */
   readonly quietMs: number
+  /** Whether all appends have failed for some seconds. */
+  readonly areLogsDown: boolean
+  /** See Spool. */
+  readonly hasBacklog: boolean
   /** Requests the end of a log to check whether NATS responds. Never rejects. */
   probe(): Promise<void>
   /** Returns the shards whose local replica has not received one of these spooled records. */
@@ -77,6 +81,14 @@ export class ReplicaResponder implements OwnReplicas {
 
   get quietMs(): number {
     return this.#deps.hiveLog.status.unsureMs
+  }
+
+  get areLogsDown(): boolean {
+    return this.#deps.hiveLog.status.isDown
+  }
+
+  get hasBacklog(): boolean {
+    return this.#deps.hiveLog.spool.hasBacklog
   }
 
   probe(): Promise<void> {

@@ -33,6 +33,9 @@ export type SpoolDependencies = Readonly<{
 /** The out-of-order window of spooled records. Samples that reach their shard later than this may be rejected as too old. */
 const lateWindowMs = 7 * 86_400_000
 
+/** Scrapes give a shard this many records in about three minutes. */
+export const backlogRecordsMin = 100
+
 /** One shard's position in the spool. */
 type ShardPosition = {
   /** Spool offsets of the last record that NATS has accepted, and of the last that a replica has applied. */
@@ -121,6 +124,11 @@ export class Spool {
   /** Whether NATS has accepted all records of all shards. They may still be on disk. */
   get isEmpty(): boolean {
     return !this.#positions.some((_, shard) => this.#waits(shard))
+  }
+
+  /** Whether so many records are unapplied that a replica may need long to get them, also as hints. */
+  get hasBacklog(): boolean {
+    return this.#positions.some(({ applied }, shard) => this.#deps.log.end(shard) - applied >= backlogRecordsMin)
   }
 
   /** How many spooled records are still to be sent. */

@@ -55,6 +55,11 @@ export class LogStatus {
     return this.#failedMs > this.#respondedMs && this.#clock.monotonicMs() - this.#respondedMs > unresponsiveMs
   }
 
+  /** Whether all appends have failed for several seconds. The spool keeps trying, so nobody else needs to wait for NATS. */
+  get isDown(): boolean {
+    return this.#clock.monotonicMs() - this.#failingSinceMs > partitionedMs
+  }
+
   /** Whether NATS has recently rejected records because a log was full. */
   get isFull(): boolean {
     return this.#clock.monotonicMs() - this.#fullMs < fullMs
@@ -77,10 +82,11 @@ export class LogStatus {
 
   /** The end of a log, for callers that must not miss a record. Throws UNAVAILABLE if the end is uncertain. */
   async endOf(shard: ShardId): Promise<Offset> {
-    const { end } = await this.refresh(shard)
-    if (this.#failingSinceMs < Infinity)
-      throw new PromhiveError('UNAVAILABLE', `cannot determine the end of shard ${shard}'s log: NATS accepts no records`, { shard })
-    return end
+    if (!this.isDown) {
+      const { end } = await this.refresh(shard)
+      if (this.#failingSinceMs === Infinity) return end
+    }
+    throw new PromhiveError('UNAVAILABLE', `cannot determine the end of shard ${shard}'s log: NATS accepts no records`, { shard })
   }
 
   /** Notes the outcome of an append that began at `startMs`. */

@@ -9,11 +9,14 @@ export type GapsOptions = Readonly<{
   startMs: number
   /** Whether to omit a shard whose replica lacks part of the range, because values computed over the whole range would be wrong. */
   needsWholeRange?: boolean
+  /** A rule accepts an in-sync replica that may lack the samples of nodes that are gone (src/replication/reading/hive-view.ts). */
+  isOfRule?: boolean
 }>
 
 export class Gaps {
   readonly startMs: number
   readonly needsWholeRange: boolean
+  readonly isOfRule: boolean
   /** The total number of shards. */
   shards = 0
   readonly #unread = new Set<number>()
@@ -26,9 +29,10 @@ export class Gaps {
   readonly #spooled = new Set<number>()
   readonly #losses: Loss[] = []
 
-  constructor({ startMs, needsWholeRange = false }: GapsOptions) {
+  constructor({ startMs, needsWholeRange = false, isOfRule = false }: GapsOptions) {
     this.startMs = startMs
     this.needsWholeRange = needsWholeRange
+    this.isOfRule = isOfRule
   }
 
   /** Nothing of the shard can be read. */

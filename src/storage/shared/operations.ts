@@ -114,6 +114,10 @@ export interface SeriesHolders {
   prepareLocal?(visibility: Visibility): Promise<LocalRead | null>
   /** In a hive: this node's part of a read index; null while something is wrong. */
   progress?(): ShardProgress | null
+  /** In a hive: whether this node has so many spooled records that replicas may lack them for long. */
+  hasBacklog?(): boolean
+  /** In a hive: notes that another node has such a backlog. */
+  noteBacklog?(): void
   /** In a hive: requests another node's unfinished appends without NATS. Throws UNAVAILABLE. */
   appendsOf?(node: number, timeoutMs: number): Promise<HiddenAppends>
 }

@@ -68,10 +68,10 @@ export async function hiveOf(count: number, { config = configOf(), isEmbedded = 
         get table() {
           return node.staleTable ?? table
         },
-        isPartitioned: false,
+        isIsolated: false,
         fence: null,
         wasDrained,
-        isAlive: (other: number) => nodes[other]!.respond !== undefined,
+        isTakenOver: (other: number) => nodes[other]!.respond === undefined,
         sinceHeartbeatMs: () => 0,
       },
       request: async (to, request) => copy(await Promise.resolve(nodes[to]!.respond!(copy(request)))),

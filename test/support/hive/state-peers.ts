@@ -27,9 +27,9 @@ export function memoryHive(count: number) {
       number,
       table: { revision: 1, nodes: structuredClone(nodes) },
       wasDrained: false,
-      isPartitioned: false,
+      isIsolated: false,
       fence: null,
-      isAlive: (node) => !unreachable.has(node),
+      isTakenOver: (node) => unreachable.has(node),
       sinceHeartbeatMs: (node) => (unreachable.has(node) ? Infinity : 0),
     },
     async request(node, request) {

@@ -4,7 +4,7 @@ import { Cancel } from '../../../src/base/cancel.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { alertmanagerConfigurationOf, configurationOf } from '../../../src/simulation/configuration.ts'
 import { calm } from '../../../src/simulation/faults.ts'
-import { HiveWorld } from '../../../src/simulation/hive-world.ts'
+import { HiveWorld, type HiveWorldOptions } from '../../../src/simulation/hive-world.ts'
 
 export const separateAlertmanager = '10.0.1.1'
 export const groupWaitMs = 2_000
@@ -51,6 +51,10 @@ export type SiteOptions = {
   jobs?: Record<string, Job>
   rules: RuleFiles
   seed?: number
+  /** Replaces settings of the hive, such as its numbers of shards and replicas. */
+  world?: Partial<HiveWorldOptions>
+  /** Default: three machines for a hive. */
+  names?: string[]
 }
 /** `atMs` is monotonic, and the other times are wall times of the sender. The pager responds after `delayMs`. */
 export type Page = {
@@ -99,7 +103,7 @@ export class Site {
   constructor(options: SiteOptions) {
     const { isHive, isSeparate = false, hosts, rules, seed = 1, groupIntervalMs = defaultGroupIntervalMs } = options
     this.#options = options
-    this.names = isHive ? ['a', 'b', 'c'] : ['a']
+    this.names = options.names ?? (isHive ? ['a', 'b', 'c'] : ['a'])
     this.#configurations.push(this.#configurationOf(rules))
     const world = (this.world = new HiveWorld(seededRng(seed), {
       shards: 2,
@@ -110,6 +114,7 @@ export class Site {
       configuration: (version) => this.#configurations[version],
       alertmanagerConfiguration: (host) =>
         alertmanagerConfigurationOf(alertmanagerText(groupIntervalMs), [`--web.external-url=http://${host}`, '--cluster.listen-address=']),
+      ...options.world,
     }))
     calm(world)
     for (const [host, expose] of [...Object.entries(hosts), ...Object.entries(options.jobs ?? {}).map(([name, job]) => [name, job.expose])])

@@ -41,8 +41,8 @@ it('may miss alerts until the rules of a dead node have moved', async () => {
 })
 
 it.each([
-  ['the other node sends heartbeats', { isAlive: () => true }],
-  ['this node is partitioned', { isPartitioned: true }],
+  ['the other node keeps its work', { isTakenOver: () => false }],
+  ['this node is isolated', { isIsolated: true }],
   ['this node is fenced', { fence: {} }],
 ])('may miss alerts for as long as %s', async (_, change) => {
   const { peers, hives, unreachable, pass } = await start()

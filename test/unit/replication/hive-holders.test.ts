@@ -11,7 +11,7 @@ const nowMs = 1.7e12
 const table = {
   revision: 1,
   copies: 2,
-  nodes: [1, 2, 3].map((number) => ({ number, state: 'member' })),
+  nodes: [1, 2, 3].map((number) => ({ number, name: `node ${number}`, state: 'member' })),
   rows: [
     { ready: [1, 2], learning: [] },
     { ready: [2, 3], learning: [] },
@@ -32,13 +32,15 @@ function hive({
   quietMs = 0,
   lacking = -Infinity,
   logLost = [],
+  behind = [],
 } = {}) {
   const clock = simulatedClock(nowMs)
   const world = { dead: new Set(dead), unreached: new Set([...dead, ...unreached]), failing: new Set(failing), cutOff: new Set(cutOff) }
   const asked = []
-  const ask = (node, name, { shards, isLookedUp, isPatient, isLastAttempt = isPatient, isPartial }) => {
+  const ask = (node, name, { shards, offsets, isLookedUp, isPatient, isLastAttempt = isPatient, isPartial }) => {
     if (name === operations.lacking.name) return [shards.map((shard) => [shard, lacking])]
     asked.push(`${node}:${shards}${isLookedUp ? '?' : ''}${isLastAttempt ? '!' : ''}${isPartial ? '~' : ''}`)
+    if (behind.includes(node) && offsets.includes(7)) throw new PromhiveError('UNAVAILABLE', 'the replica is behind')
     const mayMissWrites = (world.cutOff.has(node) || shards.some((shard) => logLost.includes(shard))) && !isLastAttempt
     if (!mayMissWrites && !world.failing.has(node) && !world.unreached.has(node)) return shards.map((shard) => `${shard} of ${node}`)
     throw new PromhiveError('UNAVAILABLE', `node ${node} is away`, world.unreached.has(node) ? { node } : {})
@@ -51,6 +53,7 @@ function hive({
       isCutOff: isPartitioned,
       ends: shards.map(() => 7),
       isSure: shards.map(() => !isPartitioned),
+      places: shards.map(() => ({ log: 1, offset: behind.includes(node) ? 6 : 7 })),
       isLost,
       isForgotten: shards.map(() => false),
       completeMs: shards.map(() => nowMs - 60_000),
@@ -68,6 +71,7 @@ function hive({
     },
     slowPartOf: () => undefined,
     isAlive: (node) => !world.dead.has(node),
+    isTakenOver: (node) => world.dead.has(node),
     onChange: () => () => {},
     learn: () => {},
   }
@@ -100,7 +104,7 @@ it.each([
   ['each shard is read from its first node', {}, ['1:0', '2:1', '3:2'], '0 of 1, 1 of 2, 2 of 3'],
   ['a dead node is not asked', { dead: [3] }, ['1:0,2?', '2:1'], '0 of 1, 1 of 2, 2 of 1'],
   ['another node is asked where one fails', { failing: [2] }, ['1:0', '2:1', '3:2', '3:1?'], '0 of 1, 1 of 3, 2 of 3'],
-  ['other replicas are better than those of a node that is cut off', { cutOff: [1] }, ['2:0,1?', '3:2'], '0 of 2, 1 of 2, 2 of 3'],
+  ['other replicas are better than those of a node that is cut off', { cutOff: [1] }, ['2:0,1?!', '3:2!'], '0 of 2, 1 of 2, 2 of 3'],
   [
     'ends are looked up where replicas are moving',
     { rows: [{ ready: [1, 2], learning: [3] }, { ready: [2, 3, 1], learning: [] }, table.rows[2]] },
@@ -126,7 +130,7 @@ it('says why a shard cannot be read', async () => {
   const { query } = hive({ dead: [2, 3] })
   const failure = await query()
   expect(failure).toMatchObject({ code: 'UNAVAILABLE', detail: { shard: 1 } })
-  expect(failure.message).toBe('cannot read shard 1: no node that has it answers: node 2 is away; node 3 is away')
+  expect(failure.message).toBe('cannot read shard 1: no node that has it answers: node 2 is down; node 3 is down')
 })
 
 it('answers without a lost shard where the caller takes gaps, and does not ask for it again at once', async () => {
@@ -203,5 +207,25 @@ it('says since when a part of the hive that is partitioned may lack samples', as
   expect(gaps.warnings()).toEqual([
     expect.stringContaining(`samples written since ${new Date(nowMs - 60_000).toISOString()} may be missing`),
   ])
-  expect(asked).toEqual(['2:0,1?', '3:2', '2:0?!', '3:1,2?!', '2:1!', '1:2?!'])
+  expect(asked).toEqual(['2:0,1?!', '1:2?!'])
+})
+
+const everywhere = [{ ready: [2, 3, 1], learning: [] }]
+it.each([
+  { name: 'a rule has no gap once the others are taken over', isOfRule: true, world: { dead: [2, 3] }, hasGap: false },
+  { name: 'a rule has a gap while one of them keeps its work', isOfRule: true, world: { dead: [2], unreached: [3] }, hasGap: true },
+  { name: 'a client keeps its warning', isOfRule: false, world: { dead: [2, 3] }, hasGap: true },
+  { name: 'a rule reads a replica that lacks the last acked record', isOfRule: true, world: { dead: [2, 3], behind: [1] }, hasGap: false },
+  { name: 'a client reads that replica with a warning', isOfRule: false, world: { dead: [2, 3], behind: [1] }, hasGap: true },
+])('on a survivor without NATS, $name', async ({ isOfRule, world, hasGap }) => {
+  const { query, asked } = hive({ rows: everywhere, cutOff: [1], ...world })
+  const gaps = gapsOf({ isOfRule })
+  expect(await query(gaps)).toBe('0 of 1')
+  expect(asked).toHaveLength(1)
+  expect(gaps.isEmpty).toBe(!hasGap)
+})
+
+it('does not read a replica that is behind for a caller that accepts no gaps', async () => {
+  const { query } = hive({ rows: everywhere, cutOff: [1], dead: [2, 3], behind: [1] })
+  expect(await query()).toMatchObject({ code: 'UNAVAILABLE' })
 })

@@ -1,0 +1,104 @@
+// What the nodes that respond know about some shards, when NATS cannot say: where the logs end, and which records a replica may lack.
+//
+// A client is warned whenever samples may be missing. A rule is not, once the responding nodes do the work of all others: it then evaluates
+// on what they have, like the survivor of a pair of Prometheus servers. Waiting for certainty would page nobody until the others return.
+import type { PeerView } from '../../../protocols/bus/peer-message.ts'
+import { largest } from '../../base/extremes.ts'
+import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
+import type { Gaps } from '../../storage/shared/gaps.ts'
+
+/** A shard's in-sync replicas, and the wall time when one was last removed. That replica may have had records that the rest lack. */
+export type InSyncReplicas = Readonly<{ ready: readonly NodeId[]; droppedMs: number }>
+
+export type PollResult = Readonly<{
+  /** The polled shards, in the order of the lists in each view. */
+  shards: ReadonlyMap<ShardId, InSyncReplicas>
+  views: ReadonlyMap<NodeId, PeerView>
+  /** By node: the shards whose replica lacks records that writers have spooled. */
+  lacksSpooled: ReadonlyMap<NodeId, readonly ShardId[]>
+  /** The members that did not respond. Even one that counts as down may have restarted, and written records behind a partition. */
+  unreached: readonly NodeId[]
+  /** Whether others do the work of all unreached members. */
+  isTakenOver: boolean
+  /** Whether a replica that cannot catch up is read as it is. */
+  acceptsStuck: boolean
+}>
+
+export class HiveView {
+  readonly #poll: PollResult
+  readonly #positions: ReadonlyMap<ShardId, number>
+
+  constructor(poll: PollResult) {
+    this.#poll = poll
+    this.#positions = new Map(Array.from(poll.shards.keys(), (shard, i) => [shard, i]))
+  }
+
+  /** The highest offset that a query may already have seen. */
+  endOf(shard: ShardId): Offset {
+    const at = this.#positions.get(shard)!
+    return Math.max(0, largest(this.#poll.views.values().map(({ ends }) => ends[at]!)))
+  }
+
+  /**
+   * The last offset of a node's replica if that is before `endOf`, and no node can read the log. Waiting for the replica would be in vain.
+   * This happens when a machine dies with the shard's leader and NATS, just after an ack.
+   */
+  stuckAt(shard: ShardId, node: NodeId): Offset | undefined {
+    if (!this.#poll.acceptsStuck || this.#nodesWith('isSure', shard).length > 0) return undefined
+    const offset = this.#poll.views.get(node)?.places[this.#positions.get(shard)!]?.offset ?? Infinity
+    return offset < this.endOf(shard) ? offset : undefined
+  }
+
+  /** The replicas among `nodes` that are most likely to have all samples. */
+  preferred(shard: ShardId, nodes: readonly NodeId[]): readonly NodeId[] {
+    const { views } = this.#poll
+    const sure = this.#nodesWith('isSure', shard)
+    const preferences: ((node: NodeId) => boolean)[] = [
+      (node) => views.has(node),
+      (node) => !this.#lacksSpooled(shard, node),
+      (node) => this.stuckAt(shard, node) === undefined,
+      (node) => views.get(node)?.isCutOff !== true,
+      (node) => sure.includes(node),
+    ]
+    return preferences.reduce((left, isBetter) => (left.some(isBetter) ? left.filter(isBetter) : left), nodes)
+  }
+
+  /** Notes what a shard may lack that was read from a node. */
+  noteGaps(gaps: Gaps, shard: ShardId, node: NodeId): void {
+    if (this.#lacksSpooled(shard, node)) gaps.lacksSpooled(shard)
+    if (gaps.isOfRule && this.#poll.isTakenOver) return
+
+    // Another replica may have more records of a lost log, even a replica that the table no longer lists
+    if (this.#nodesWith('isLost', shard).length > 0) return gaps.lacksLog(shard)
+    if (this.#nodesWith('isSure', shard).length > 0) return
+    if (this.#isForgotten(shard)) gaps.lacksNewest(shard)
+    else if (this.#isOutdated(shard) || this.stuckAt(shard, node) !== undefined) gaps.lacksSince(shard, this.#completeMs(shard, node))
+  }
+
+  #lacksSpooled(shard: ShardId, node: NodeId): boolean {
+    return this.#poll.lacksSpooled.get(node)?.includes(shard) === true
+  }
+
+  /** Whether the writer of the last records and the node that acked them may both have crashed, and have not reached NATS since. */
+  #isForgotten(shard: ShardId): boolean {
+    const { ready } = this.#poll.shards.get(shard)!
+    const crashed = this.#nodesWith('isForgotten', shard)
+    return crashed.length >= Math.min(2, ready.length) && crashed.some((node) => ready.includes(node))
+  }
+
+  /** Whether the shard may have records of which no responding node knows. */
+  #isOutdated(shard: ShardId): boolean {
+    const { ready, droppedMs } = this.#poll.shards.get(shard)!
+    return this.#poll.unreached.length > 0 || ready.every((node) => this.#completeMs(shard, node) < droppedMs)
+  }
+
+  /** The wall time until which a replica had received all records. */
+  #completeMs(shard: ShardId, node: NodeId): number {
+    return this.#poll.views.get(node)?.completeMs[this.#positions.get(shard)!] ?? 0
+  }
+
+  #nodesWith(flag: 'isSure' | 'isLost' | 'isForgotten', shard: ShardId): NodeId[] {
+    const at = this.#positions.get(shard)!
+    return [...this.#poll.views].flatMap(([node, view]) => (view[flag][at] === true ? [node] : []))
+  }
+}

@@ -1,0 +1,136 @@
+// Polls the nodes over HTTP for their views (hive-view.ts), and remembers which of them do not respond. A request to a dead machine takes
+// seconds to fail, so queries must not repeat it.
+import type { Membership } from '../../../actors/membership/membership.ts'
+import { absentPeerMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
+import type { PeerView } from '../../../protocols/bus/peer-message.ts'
+import { currentNodes } from '../../../protocols/http/node-states.ts'
+import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { Clock } from '../../ports/clock.ts'
+import type { Peers } from '../peers/peers.ts'
+import { HiveView, type InSyncReplicas } from './hive-view.ts'
+import type { OwnReplicas } from './replica-responder.ts'
+
+export type ViewPollerDependencies = Readonly<{ membership: Membership; own: OwnReplicas; peers: Peers; clock: Clock }>
+
+/** The timeout for polling a node that is probably down. It must exceed `replyMs`, the time that the node may wait for NATS. */
+const pollUnresponsiveMs = 1_300
+/** How often a node is polled again that has failed a poll, but still has its work. */
+const pollAgainMs = 5_000
+
+export class ViewPoller {
+  /** Set when a writer reports a long spool, and cleared by a poll that finds its records on all replicas that respond. */
+  mayLackSpooled = false
+  readonly #deps: ViewPollerDependencies
+  readonly #replicas: InSyncReplicas[] = []
+  /** By node: until when queries avoid the node after a request has failed to reach it. */
+  readonly #unresponsiveUntilMs = new Map<NodeId, number>()
+  /** The nodes whose last poll has failed, with the time of that failure. */
+  readonly #failedMs = new Map<NodeId, number>()
+  readonly #pinging = new Set<NodeId>()
+
+  constructor(deps: ViewPollerDependencies) {
+    this.#deps = deps
+    const followTable = (): void => deps.membership.table.rows.forEach((_, shard) => this.#replicasOf(shard))
+    deps.membership.onChange(followTable)
+    followTable()
+  }
+
+  /** False for `absentPeerMs` after a query failed to reach the node, unless it has responded to a poll since. */
+  isReached(node: NodeId): boolean {
+    return this.#deps.clock.monotonicMs() > (this.#unresponsiveUntilMs.get(node) ?? -Infinity)
+  }
+
+  noteUnreached(node: NodeId): void {
+    this.#unresponsiveUntilMs.set(node, this.#deps.clock.monotonicMs() + absentPeerMs)
+  }
+
+  /** Whether a node has lost its work to others, and does not respond by HTTP either. No query waits for it. */
+  isGone(node: NodeId): boolean {
+    return this.#failedMs.has(node) && this.#deps.membership.isTakenOver(node)
+  }
+
+  /** Also adopts the newest table, because this node may have missed changes. */
+  async poll(shards: readonly ShardId[], { acceptsStuck = false } = {}): Promise<HiveView> {
+    const { membership } = this.#deps
+    const members = (): NodeId[] => currentNodes(membership.table).map(({ number }) => number)
+    const polled = members()
+    for (const node of polled) if (this.isGone(node)) void this.#ping(node)
+
+    const views = new Map<NodeId, PeerView>()
+    const collect = async (node: NodeId): Promise<void> => void views.set(node, await this.#viewOf(node, shards))
+    await Promise.allSettled(polled.filter((node) => this.#isWorthPolling(node)).map(collect))
+
+    const lacksSpooled = await this.#lacksSpooled(views)
+    if (shards.length === membership.table.rows.length)
+      this.mayLackSpooled &&= views.keys().some((node) => lacksSpooled.get(node)!.length > 0)
+
+    // The poll may have brought a newer table with more nodes.
+    const unreached = [...new Set([...polled, ...members()])].filter((node) => !views.has(node))
+    return new HiveView({
+      shards: new Map(shards.map((shard) => [shard, this.#replicasOf(shard)])),
+      views,
+      lacksSpooled,
+      unreached,
+      acceptsStuck,
+      isTakenOver: unreached.every((node) => membership.isTakenOver(node)),
+    })
+  }
+
+  #isWorthPolling(node: NodeId): boolean {
+    const { membership, clock } = this.#deps
+    if (node === membership.number) return true
+    if (this.isGone(node)) return false
+    return this.isReached(node) || clock.monotonicMs() - (this.#failedMs.get(node) ?? -Infinity) > pollAgainMs
+  }
+
+  async #viewOf(node: NodeId, shards: readonly ShardId[]): Promise<PeerView> {
+    const { membership, own, peers, clock } = this.#deps
+    const { revision } = membership.table
+    if (node === membership.number) return own.view(shards, revision)
+
+    const deadlineMs = this.isReached(node) && !membership.isTakenOver(node) ? viewDeadlineMs : pollUnresponsiveMs
+    const view = await peers.request(node, { kind: 'look', shards, revision }, deadlineMs).catch((thrown: unknown) => {
+      this.#failedMs.set(node, clock.monotonicMs())
+      throw thrown
+    })
+    this.#failedMs.delete(node)
+    this.#unresponsiveUntilMs.delete(node)
+    if (view.table !== null) membership.learn(decodeTable(view.table))
+    return view
+  }
+
+  /** Lets later queries use a node that responds again, even if its heartbeats do not arrive. */
+  async #ping(node: NodeId): Promise<void> {
+    if (this.#pinging.has(node)) return
+    this.#pinging.add(node)
+    await Promise.allSettled([this.#viewOf(node, [])])
+    this.#pinging.delete(node)
+  }
+
+  /**
+   * Returns, by node, the shards whose replica lacks the newest spooled record of some writer. Writers send such records as hinted records,
+   * but a node that has restarted or was unreachable gets them late.
+   */
+  async #lacksSpooled(views: ReadonlyMap<NodeId, PeerView>): Promise<Map<NodeId, readonly ShardId[]>> {
+    const { membership, own, peers } = this.#deps
+    const { table, number } = membership
+    const spooled = [...views.values()].flatMap(({ kept }) => kept)
+    const request = async (node: NodeId): Promise<[NodeId, readonly ShardId[]]> => {
+      const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
+      const all = after.map(({ shard }) => shard)
+      if (after.length === 0 || !views.has(node)) return [node, all]
+      const response = node === number ? own.lacks(after) : peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
+      return [node, await response.catch(() => all)]
+    }
+    return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))
+  }
+
+  #replicasOf(shard: ShardId): InSyncReplicas {
+    const { membership, clock } = this.#deps
+    const { ready } = membership.table.rows[shard]!
+    const known = this.#replicas[shard] ?? { ready, droppedMs: -Infinity }
+    const droppedMs = known.ready.every((node) => ready.includes(node)) ? known.droppedMs : clock.nowMs()
+    return (this.#replicas[shard] = { ready, droppedMs })
+  }
+}

@@ -1,0 +1,138 @@
+// A node that is left without NATS and the other machines pages like the survivor of a pair. Flags have their defaults, intervals are 15 s.
+import { describe, expect, it } from 'vitest'
+import { Cancel } from '../../src/base/cancel.ts'
+import { notifiedWithin, started } from '../support/paging/cases.ts'
+import { heartbeatRepeatMs, heartbeatRule, instantQuery } from '../support/paging/site.ts'
+
+const hostNames = ['h0', 'h1', 'h2', 'h3', 'h4', 'h5']
+const groups = [
+  { name: 'plain', rules: [{ alert: 'Plain', expr: 'errors > 0' }] },
+  { name: 'summed', rules: [{ alert: 'Summed', expr: 'sum by (instance) (last_over_time(errors[1m])) > 0' }] },
+  {
+    name: 'recorded',
+    rules: [
+      { record: 'host:errors', expr: 'errors' },
+      { alert: 'Recorded', expr: 'host:errors > 0' },
+    ],
+  },
+  { name: 'down', rules: [{ alert: 'Down', expr: 'up == 0' }] },
+  { name: 'heartbeat', rules: [heartbeatRule] },
+]
+const pagesOf = (...events) => events.flatMap((event) => ['Plain', 'Recorded', 'Summed'].map((name) => `${name} ${event}`)).sort()
+
+/** A hive with all series on every node, in which h0 has paged. */
+async function pagingHive(names, world = {}) {
+  const failing = new Set(['h0'])
+  const hosts = Object.fromEntries(hostNames.map((host) => [host, () => `errors ${Number(failing.has(host))}`]))
+  const site = started({ isHive: true, names, hosts, rules: { '/rules.yml': groups }, world: { replicas: names.length, ...world } })
+  expect(await site.pagesWithin(90)).toEqual(pagesOf('h0 firing'))
+
+  /** Begins one outage and ends the previous one. */
+  const expectPaging = async (host, seconds = notifiedWithin) => {
+    const [previous] = failing
+    failing.add(host).delete(previous)
+    expect(await site.pagesWithin(seconds)).toEqual(pagesOf(`${host} firing`, `${previous} resolved`))
+  }
+  return { site, failing, expectPaging }
+}
+
+function cut({ world }, name, others, isCut) {
+  for (const other of others.filter((one) => one !== name)) {
+    world.network.partition(name, other, isCut)
+    world.network.partition(other, name, isCut)
+  }
+}
+
+/** Unlike a dead process, a dead machine does not refuse connections. */
+function powerOff(site, names) {
+  site.kill(names)
+  for (const name of names) cut(site, name, site.names, true)
+}
+
+function powerOn(site, names) {
+  for (const name of names) cut(site, name, site.names, false)
+  site.start(names)
+}
+
+async function queryAt({ world }, name, text, timeMs = world.clock.nowMs()) {
+  const startMs = world.clock.monotonicMs()
+  const { data, warnings } = await world.run(world.node(name).roles.queries.instant(instantQuery(text, Math.floor(timeMs)), new Cancel()))
+  const { result } = JSON.parse(Buffer.concat(data).toString())
+  return { value: Number(result[0]?.value[1]), warnings, durationMs: world.clock.monotonicMs() - startMs }
+}
+
+describe.each([
+  { name: 'of two machines', names: ['a', 'b'], loseNats: (nats, isLost) => nats.setDown(isLost) },
+  { name: 'of three machines', names: ['a', 'b', 'c'], loseNats: (nats, isLost) => nats.setDown(isLost) },
+  { name: 'whose NATS server has no quorum', names: ['a', 'b', 'c'], loseNats: (nats, isLost) => nats.cutServer('b', isLost) },
+])('the survivor $name', ({ names, loseNats }) => {
+  const dead = names.filter((name) => name !== 'b')
+
+  it('pages, resolves, sends heartbeats and answers quickly, also after a restart', async () => {
+    const { site, failing, expectPaging } = await pagingHive(names)
+    powerOff(site, dead)
+    loseNats(site.world.nats, true)
+    failing.add('h5')
+    expect(await site.pagesWithin(notifiedWithin + 15)).toEqual(pagesOf('h5 firing'))
+    failing.delete('h5')
+    expect(await site.pagesWithin(notifiedWithin)).toEqual(pagesOf('h5 resolved'))
+    await expectPaging('h1')
+
+    for (let i = 0; i < 30; i++) {
+      expect(await site.pagesWithin(11)).toEqual([])
+      const { value, warnings, durationMs } = await queryAt(site, 'b', 'sum(up)')
+      expect({ value, warnings }).toEqual({ value: hostNames.length, warnings: [expect.stringContaining('partial response')] })
+      expect(durationMs).toBeLessThan(600)
+      expect(site.nowMs - site.heartbeatsMs.at(-1)).toBeLessThan(1.5 * heartbeatRepeatMs)
+    }
+
+    site.kill(['b'])
+    site.start(['b'])
+    expect(await site.pagesWithin(60)).toEqual([])
+    await expectPaging('h2')
+
+    loseNats(site.world.nats, false)
+    powerOn(site, dead)
+    expect(await site.pagesWithin(120)).toEqual([])
+    await expectPaging('h3')
+  })
+})
+
+it('resolves nothing on a minority that lacks a shard', async () => {
+  const { site, failing } = await pagingHive(['a', 'b', 'c'], { replicas: 2, shards: 4 })
+  powerOff(site, ['a', 'c'])
+  site.world.nats.setDown(true)
+  failing.clear()
+  expect(await site.pagesWithin(360)).toEqual([])
+  expect(site.nowMs - site.heartbeatsMs.at(-1)).toBeGreaterThan(2 * heartbeatRepeatMs)
+})
+
+it.each([
+  { name: 'all nodes are up', dead: [] },
+  { name: 'the other node stays dead', dead: ['a'] },
+])('pages in time when NATS returns empty and $name', async ({ dead }) => {
+  const { site, expectPaging } = await pagingHive(['a', 'b'])
+  powerOff(site, dead)
+  site.world.nats.setDown(true)
+  expect(await site.pagesWithin(60)).toEqual([])
+  site.world.nats.loseAll()
+  site.world.nats.setDown(false)
+  for (const host of ['h1', 'h2', 'h3']) await expectPaging(host)
+})
+
+it.each([40, 100, 400])('leaves only the real alerts at the pager after a cable was pulled for %i s', async (seconds) => {
+  const { site } = await pagingHive(['a', 'b'])
+  cut(site, 'b', ['a', ...hostNames], true)
+  site.world.nats.cut('b', true)
+  expect(await site.pagesWithin(seconds)).toContain('Down h3 firing')
+
+  // The rules stop on one side before the nodes can exchange their records
+  site.world.nats.cut('b', false)
+  cut(site, 'b', hostNames, false)
+  await site.pagesWithin(20)
+  cut(site, 'b', ['a'], false)
+  await site.pagesWithin(90)
+
+  const last = new Map(site.pages.map(({ alert, status }) => [alert, `${alert} ${status}`]))
+  expect([...last.values()].filter((page) => page.endsWith('firing')).sort()).toEqual(pagesOf('h0 firing'))
+})
