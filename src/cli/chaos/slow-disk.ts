@@ -16,7 +16,7 @@ export function whyNoSlowDisk(): string {
 }
 
 /** Returns a function that ends the delay. It throws if strace has failed. */
-export function slowDisk({ name, pid }: Program, delayMs: number, directory: string): () => Promise<void> {
+export function slowDisk({ name, pid }: Pick<Program, 'name' | 'pid'>, delayMs: number, directory: string): () => Promise<void> {
   const args = ['-f', '-p', `${pid}`, '-o', '/dev/null', '-e', `trace=${calls}`, '-e', `inject=${calls}:delay_enter=${delayMs * 1000}`]
   const strace = new Child('strace', onPath('strace')!, args, join(directory, `strace-${name}.log`))
   return async () => {
