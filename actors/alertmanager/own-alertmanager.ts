@@ -9,7 +9,12 @@ import type { EmbeddedPeer } from './embedded-peer.ts'
 
 export type OwnAlertmanager = StoredAlerts &
   Pick<EmbeddedPeer, 'rulesStarted'> &
-  Readonly<{ take: (alerts: readonly OutgoingAlert[]) => void }>
+  Readonly<{
+    /** Returns false where its API would respond with an error. The valid alerts are stored all the same. */
+    take: (alerts: readonly OutgoingAlert[]) => boolean
+    /** Whether a URL leads to its API. Missing if it has none. */
+    listensAt?: (url: string) => boolean
+  }>
 
 export function ownAlertmanager(alertmanager: Alertmanager, peer: EmbeddedPeer, lacksAlerts: boolean, logger: Logger): OwnAlertmanager {
   const isFiring = ({ labels }: OutgoingAlert): boolean => {
@@ -28,7 +33,9 @@ export function ownAlertmanager(alertmanager: Alertmanager, peer: EmbeddedPeer, 
           startsAt: momentOf(startsAtMs),
           endsAt: momentOf(endsAtMs),
         }))
-      for (const problem of alertmanager.post(posted)) logger.warn({ err: problem }, 'An alert is rejected')
+      const problems = alertmanager.post(posted)
+      for (const problem of problems) logger.warn({ err: problem }, 'An alert is rejected')
+      return problems.length === 0
     },
     firing: (rule) =>
       alertmanager.store

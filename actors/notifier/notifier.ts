@@ -13,6 +13,7 @@ import { emptyLabels } from '../../src/model/labels.ts'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Http, HttpClient } from '../../src/ports/http.ts'
+import type { OwnAlertmanager } from '../alertmanager/own-alertmanager.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import { SendQueue } from './send-queue.ts'
 
@@ -30,9 +31,12 @@ export type NotifierDependencies<R> = Readonly<{
   tenantLabel?: (() => string) | undefined
   /** Signs requests for AWS. */
   signed: (client: HttpClient, sigv4: SigV4Options) => HttpClient
-  /** The Alertmanager in this process, which gets all alerts whatever is configured; null if there is none. */
-  own: ((alerts: readonly OutgoingAlert[]) => void) | null
+  /** The Alertmanager in this process, which gets alerts even if no entry names it; null if there is none. */
+  own: Pick<OwnAlertmanager, 'take' | 'listensAt'> | null
 }>
+
+/** The label `alertmanager` in the metrics of the Alertmanager in this process. */
+const ownLabel = 'embedded'
 
 /** `relabel`: the entry's own alert_relabel_configs. */
 export type AlertmanagerConnection = Readonly<{ url: string; client: HttpClient; timeoutMs: number; relabel: Relabel | null }>
@@ -46,6 +50,8 @@ type Entry<R> = {
   readonly relabel: Relabel
   readonly relabelAlerts: Relabel | null
   readonly alertmanagers: Map<string, SendQueue>
+  /** The URLs that lead to the Alertmanager in this process. They have no queue, or it would get each alert twice. */
+  ownUrls: readonly string[]
   dropped: readonly string[]
 }
 
@@ -67,6 +73,7 @@ export class Notifier<R> {
   constructor(deps: NotifierDependencies<R>) {
     this.#deps = deps
     this.#metrics = new NotifierMetrics(deps.metrics, deps.flags.queueCapacity)
+    if (deps.own !== null) this.#metrics.add(ownLabel)
   }
 
   /**
@@ -101,8 +108,10 @@ export class Notifier<R> {
     const { active, dropped, problems } = alertmanagerTargets(groups, entry.options, entry.relabel)
     for (const problem of problems) this.#deps.logger.error({ entry: key, err: problem }, 'Creating discovered Alertmanagers failed')
     entry.dropped = dropped
-    const wanted = new Set(active)
-    for (const url of active) if (!entry.alertmanagers.has(url)) entry.alertmanagers.set(url, this.#connect(entry, url))
+    entry.ownUrls = active.filter((url) => this.#deps.own?.listensAt?.(url) === true)
+
+    const wanted = new Set(active).difference(new Set(entry.ownUrls))
+    for (const url of wanted) if (!entry.alertmanagers.has(url)) entry.alertmanagers.set(url, this.#connect(entry, url))
     for (const [url, alertmanager] of entry.alertmanagers) {
       if (wanted.has(url)) continue
       entry.alertmanagers.delete(url)
@@ -116,7 +125,7 @@ export class Notifier<R> {
     if (this.#stopped || alerts.length === 0) return
     const relabelled = relabelAlerts(alerts, this.#externalLabels, this.#relabel)
     if (relabelled.length === 0) return
-    this.#deps.own?.(relabelled)
+    this.#sendToOwn(relabelled)
     const valid = relabelled.filter(({ hasExpired }) => hasExpired !== true)
     for (const entry of this.#entries.values()) {
       const own = entry.relabelAlerts === null ? valid : relabelAlerts(valid, emptyLabels, entry.relabelAlerts)
@@ -124,16 +133,30 @@ export class Notifier<R> {
     }
   }
 
+  /** The entries that name the Alertmanager in this process decide what it gets, as they would for a separate one. */
+  #sendToOwn(alerts: readonly OutgoingAlert[]): void {
+    const { own } = this.#deps
+    if (own === null) return
+
+    const naming = [...this.#entries.values()].filter(({ ownUrls }) => ownUrls.length > 0)
+    const relabellings = naming.length === 0 ? [null] : new Set(naming.map((entry) => entry.relabelAlerts))
+    for (const relabel of relabellings) {
+      const batch = relabel === null ? alerts : relabelAlerts(alerts, emptyLabels, relabel)
+      const counter = own.take(batch) ? this.#metrics.sent : this.#metrics.errors
+      counter.labels(ownLabel).inc(batch.length)
+    }
+  }
+
   /** For the API: URLs to which alerts are sent, and URLs that relabelling has dropped. */
   alertmanagers(): Readonly<{ active: readonly string[]; dropped: readonly string[] }> {
     const entries = [...this.#entries.values()]
     return {
-      active: entries.flatMap((entry) => [...entry.alertmanagers.keys()]),
+      active: entries.flatMap((entry) => [...entry.ownUrls, ...entry.alertmanagers.keys()]),
       dropped: entries.flatMap((entry) => entry.dropped),
     }
   }
 
-  /** The Alertmanagers to which alerts are sent, for other requests to them. `url` is that of their alerts. */
+  /** The separate Alertmanagers to which alerts are sent, for other requests to them. `url` is that of their alerts. */
   connections(): AlertmanagerConnection[] {
     return [...this.#entries.values()].flatMap(({ alertmanagers, client, options, relabelAlerts: relabel }) =>
       Array.from(alertmanagers.keys(), (url) => ({ url, client, timeoutMs: options.timeoutMs, relabel })),
@@ -158,6 +181,7 @@ export class Notifier<R> {
       relabel: compileRelabel(options.relabelConfigs),
       relabelAlerts: options.alertRelabelConfigs.length === 0 ? null : compileRelabel(options.alertRelabelConfigs),
       alertmanagers: new Map(),
+      ownUrls: [],
       dropped: [],
     }
   }
@@ -203,7 +227,7 @@ export class Notifier<R> {
   }
 
   #countDiscovered(): void {
-    let count = 0
+    let count = this.#deps.own === null ? 0 : 1
     for (const entry of this.#entries.values()) count += entry.alertmanagers.size
     this.#metrics.discovered.set(count)
   }

@@ -19,6 +19,7 @@ import { localZone } from '../../base/time-zone.ts'
 import { loadAlertmanagerConfig, parseAlertmanagerConfig, type AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import type { DocumentStore } from '../../documents/store.ts'
 import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts'
+import { leadsToListener } from '../../notifier/own-url.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeProfiler } from '../../ports/node/profiler.ts'
 import { nodeRandom } from '../../ports/node/random.ts'
@@ -273,7 +274,17 @@ export class AlertmanagerServer {
 
   /** For the rules of the server that contains this Alertmanager. Null before the start. */
   get own(): OpenAlertmanager['own'] {
-    return this.#open?.own ?? null
+    const own = this.#open?.own ?? null
+    return own && { ...own, listensAt: (url) => leadsToListener(url, this.#api?.addresses ?? [], () => this.#machineHosts()) }
+  }
+
+  #machineHosts(): readonly string[] {
+    try {
+      return [hostname(), ...this.#outside.sockets.ownAddresses()]
+    } catch {
+      // A service that may not open netlink sockets cannot list the interfaces
+      return [hostname()]
+    }
   }
 
   /** The handler for `‹right› ‹method› ‹path›`, for the server that contains this Alertmanager. */

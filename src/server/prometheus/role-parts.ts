@@ -183,7 +183,7 @@ export function createNotifier({ settings: { flags }, ports, runtime }: RoleCont
     },
     userAgent,
     signed: (client, sigv4) => awsClient(client, sigv4, http, ports, userAgent),
-    own: ports.ownAlertmanager?.take ?? null,
+    own: ports.ownAlertmanager,
   })
 }
 

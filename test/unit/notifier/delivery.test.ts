@@ -2,6 +2,7 @@
 import { expect, it, vi } from 'vitest'
 import { Notifier } from '../../../actors/notifier/notifier.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
+import { leadsToListener } from '../../../src/notifier/own-url.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { defaultAlertmanagerOptions, defaultNotifierFlags } from '../../support/default-options.ts'
 import { loggerInto, metricValues } from '../../support/observed.ts'
@@ -11,17 +12,17 @@ const alert = { labels: ['alertname', 'A'], annotations: [], startsAtMs: 1, ends
 const url = 'http://am/api/v2/alerts'
 
 function start(status = 200, flags = {}) {
-  const [clock, metrics, lines, own] = [simulatedClock(), new MetricsRegistry(), [], vi.fn()]
+  const [clock, metrics, lines, own] = [simulatedClock(), new MetricsRegistry(), [], vi.fn(() => true)]
   const client = { request: vi.fn(() => clock.sleep(500).then(() => ({ status }))), close: vi.fn(() => clock.sleep(100)) }
   const notifier = new Notifier({
     clock,
     metrics,
-    own,
+    own: { take: own, listensAt: (url) => url.includes('//own') },
     runtime: testRuntime(clock),
     http: { client: () => client },
     logger: loggerInto(lines),
     flags: { ...defaultNotifierFlags, ...flags },
-    compileRelabel: () => (labels) => (labels.includes('dropped') ? null : labels),
+    compileRelabel: (values) => (labels) => (['dropped', ...values].some((value) => labels.includes(value)) ? null : labels),
   })
   const apply = (...keys) =>
     notifier.apply({
@@ -71,13 +72,13 @@ it('equal entries have their own targets, whose metrics stay while any of them h
       .then(values)
       .then((all) => [all.alertmanagers_discovered, `sent_total ${url}` in all, client.close.mock.calls.length])
   apply('a', 'b')
-  expect(await state()).toEqual([1, true, 0])
+  expect(await state()).toEqual([2, true, 0])
   for (const key of ['b', 'unknown']) discover(key, 'am', 'dropped')
-  expect([await state(), notifier.alertmanagers().dropped.length, notifier.connections()[0].relabel]).toEqual([[2, true, 0], 1, null])
+  expect([await state(), notifier.alertmanagers().dropped.length, notifier.connections()[0].relabel]).toEqual([[3, true, 0], 1, null])
   apply('a')
-  expect(await state()).toEqual([1, true, 1])
+  expect(await state()).toEqual([2, true, 1])
   discover('a')
-  expect(await state()).toEqual([0, false, 1])
+  expect(await state()).toEqual([1, false, 1])
 })
 
 it.each([
@@ -94,4 +95,55 @@ it.each([
   notifier.send([alert])
   await clock.advance(2_000)
   expect([await stoppedMs, lines.map(({ count }) => count), own.mock.calls.length]).toEqual([stopMs, dropped, 2])
+})
+
+it('the own Alertmanager gets each alert once and counts once, however often it is named', async () => {
+  const { notifier, clock, client, own, apply, discover, values } = start()
+  apply('a', 'b')
+  discover('a', 'own', 'own-alias')
+  discover('b', 'own')
+  notifier.send([alert])
+  await clock.advance(1_000)
+
+  expect(own.mock.calls).toEqual([[[alert]]])
+  expect(client.request).not.toHaveBeenCalled()
+  expect(notifier.alertmanagers().active).toContain('http://own/api/v2/alerts')
+  expect(await values()).toMatchObject({ alertmanagers_discovered: 1, 'sent_total embedded': 1, 'errors_total embedded': 0 })
+})
+
+it.each([
+  { host: 'own', taken: [] },
+  { host: 'am', taken: [alert] },
+])('an entry that drops an alert for $host leaves $taken.length for the own Alertmanager', ({ host, taken }) => {
+  const { notifier, own, discover } = start()
+  const entry = { ...defaultAlertmanagerOptions, key: 'a', alertRelabelConfigs: ['A'] }
+  notifier.apply({ alertmanagers: [entry], alertRelabelConfigs: [], externalLabels: [] })
+  discover('a', host)
+  notifier.send([alert])
+
+  expect(own.mock.calls.flat(2)).toEqual(taken)
+})
+
+it('alerts that the own Alertmanager rejects count as errors', async () => {
+  const { notifier, own, values } = start()
+  own.mockReturnValue(false)
+  notifier.send([alert])
+
+  expect(await values()).toMatchObject({ 'sent_total embedded': 0, 'errors_total embedded': 1 })
+})
+
+it.each([
+  { target: 'localhost:9093', listener: '[::]:9093', isOwn: true },
+  { target: 'localhost:9093', listener: '127.0.0.1:9093', isOwn: true },
+  { target: ':9093', listener: '0.0.0.0:9093', isOwn: true },
+  { target: '[::1]:9093', listener: '[::]:9093', isOwn: true },
+  { target: 'Mon:9093', listener: '[::]:9093', isOwn: true },
+  { target: '192.0.2.1', listener: '[::]:80', isOwn: true },
+  { target: 'localhost:9094', listener: '[::]:9093', isOwn: false },
+  { target: 'localhost:9093', listener: '192.0.2.1:9093', isOwn: false },
+  { target: '192.0.2.1:9093', listener: '127.0.0.1:9093', isOwn: false },
+  { target: '127.0.0.2:9093', listener: '127.0.0.1:9093', isOwn: false },
+  { target: 'mon.example:9093', listener: '[::]:9093', isOwn: false },
+])('$target leads to $listener: $isOwn', ({ target, listener, isOwn }) => {
+  expect(leadsToListener(`http://${target}/api/v2/alerts`, [listener], () => ['mon', '192.0.2.1'])).toBe(isOwn)
 })
