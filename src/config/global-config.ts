@@ -150,6 +150,11 @@ export function protocolProblem(protocol: string): string | null {
     : `unknown scrape protocol ${protocol}, supported: [${[...scrapeProtocols].sort().join(' ')}]`
 }
 
+/** Keeps `expandVariables` from interpreting the dollar signs in text that --config.expand-env has inserted. */
+export function escapeInExternalLabels(text: string, path: string): string {
+  return path.startsWith('global.external_labels.') ? text.replaceAll('$', () => '$$') : text
+}
+
 /** Replaces `${name}`, `$name` and `$$`. For missing or empty variables, inserts nothing and warns. @see Go os.Expand */
 function expandVariables(value: string, options: { env: (name: string) => string | undefined; warn: (message: string) => void }): string {
   const lookUp = (name: string): string => {

@@ -19,7 +19,7 @@ import { finishAlerting } from './alerting-config.ts'
 import type { AlertmanagerDiscovery } from './alerting-config.ts'
 import { type ConfigFiles, baseDirectoryOf, readText } from './config-files.ts'
 import { DumpMap, printYamlSteps } from '../schema/dump.ts'
-import { finishGlobal } from './global-config.ts'
+import { escapeInExternalLabels, finishGlobal } from './global-config.ts'
 import type { ConfigFeatures, GlobalDefaults } from './global-config.ts'
 import type { ConfigProblem } from '../schema/problem.ts'
 import { checkUniqueNames, checkWriteModes, finishRemoteRead, finishRemoteWrite } from './remote-config.ts'
@@ -29,6 +29,7 @@ import { globalEscapingProblem, scrapeConfigList, type ScrapeJob } from './scrap
 import { JobLoader, type KnownJobs, type LoadedJob } from './job-loader.ts'
 import { finishOtlp, finishStorage, finishTracing, translationProblem } from './storage-config.ts'
 import type { OtlpOptions, RetentionDefault, StorageOptions, TracingOptions } from './storage-config.ts'
+import { expandEnvironment, type Environment } from '../yaml/environment.ts'
 
 const scrapeConfigFile = struct('config.ScrapeConfigs', { scrape_configs: field(scrapeConfigList) })
 
@@ -76,7 +77,9 @@ export type PrometheusConfig = Readonly<{
 
 export type LoadOptions = ConfigFiles &
   Readonly<{
-    env: (name: string) => string | undefined
+    env: Environment
+    /** --config.expand-env. It does not apply to scrape_config_files, which other people and programs may write. */
+    expandsEnv?: boolean | undefined
     features?: ConfigFeatures
     /** The values of --storage.tsdb.retention.time and .size, for files without a `retention` section. */
     retention?: RetentionDefault
@@ -112,7 +115,10 @@ export function parseConfig(source: string, path: string, options: LoadOptions):
 }
 
 function* parseConfigSteps(source: string, path: string, options: LoadOptions, jobs: JobLoader): Steps<LoadResult> {
-  const tree = yield* jobs.parse(source, path)
+  const written = yield* jobs.parse(source, path)
+  const expansion = { file: path, env: options.env, escape: escapeInExternalLabels }
+  const tree = options.expandsEnv === true ? yield* expandEnvironment(written, expansion) : written
+
   const ignoreUnknown = options.ignoreUnknownFields ?? false
   const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path), ignoreUnknown })
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }

@@ -11,7 +11,7 @@ import { historyFlagTable } from './history-flags.ts'
 import { hiveFlagTable } from './hive-flags.ts'
 import { kubernetesFlagTable } from './kubernetes-flags.ts'
 import { embeddedPushgatewayFlagTable } from './pushgateway-flags.ts'
-import { webConfigFileFlag, webRoutePrefixFlag } from './shared-flags.ts'
+import { expandEnvFlag, webConfigFileFlag, webRoutePrefixFlag } from './shared-flags.ts'
 import { bool, choice, duration, flagTable, float, goDuration, int, onlyIn, size, text, texts, words } from './flag-table.ts'
 
 const writeMessages = ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request']
@@ -20,6 +20,7 @@ const compressions = ['snappy', 'zstd']
 export const serveFlagTable = [
   ...flagTable({
     'config.file': text('prometheus.yml', 'Configuration file to load.'),
+    ...expandEnvFlag,
     'config.auto-reload': bool('Reload the configuration automatically when its files change.'),
     'config.auto-reload-interval': duration('30s', 'How often --config.auto-reload checks for changes.'),
     'config.fallback-path': text('', 'Directory for a copy of the last valid configuration, which a start uses if the files are invalid.'),

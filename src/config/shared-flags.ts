@@ -1,6 +1,9 @@
 // Flags that several commands share.
 import { bool, choice, text } from './flag-table.ts'
 
+export const expandEnvFlag = {
+  'config.expand-env': bool('Replace ${env:NAME} and ${env:NAME:-default} in the values of prometheus.yml and alertmanager.yml.'),
+}
 export const webConfigFileFlag = {
   'web.config.file': text('', '[EXPERIMENTAL] File that configures TLS and users of the web server.'),
   'web.access.file': text('', 'File that grants rights to users, groups and tokens. Empty: all users may do everything.'),

@@ -9,7 +9,7 @@ import { Secret } from '../base/secret.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { parseDuration, printDuration } from '../model/duration.ts'
 import { quote } from '../model/labels.ts'
-import { isNull, resolveScalar } from '../yaml/scalar.ts'
+import { expandedTag, isNull, resolveScalar, resolveTyped } from '../yaml/scalar.ts'
 import type { YamlNode, YamlPair, YamlTree } from '../yaml/tree.ts'
 import { DumpMap } from './dump.ts'
 import type { Dump } from './dump.ts'
@@ -147,6 +147,9 @@ function joinPath(path: string, key: string): string {
 
 /** Reports "cannot unmarshal !!str `abc` into int", the message of go-yaml. */
 function mismatch(node: YamlNode, reader: Reader, path: string, into: string): undefined {
+  // The value may be a secret in the wrong place
+  if (node.tag === expandedTag) return reader.problem(node.at, path, `cannot unmarshal the text from the environment into ${into}`)
+
   const tag = node.tag !== '' ? node.tag : node.kind === 'map' ? '!!map' : node.kind === 'list' ? '!!seq' : resolveScalar(node).tag
   const text = node.kind !== 'scalar' ? '' : node.text.length > 10 ? ` \`${node.text.slice(0, 7)}...\`` : ` \`${node.text}\``
   return reader.problem(node.at, path, `cannot unmarshal ${tag}${text} into ${into}`)
@@ -244,7 +247,7 @@ export function bool(): Schema<boolean> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return false
-      const resolved = node.kind === 'scalar' ? resolveScalar(node) : null
+      const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
       return resolved?.tag === '!!bool' ? resolved.value : mismatch(node, reader, path, 'bool')
     },
     zero: () => false,
@@ -257,7 +260,7 @@ function number(into: string, fits: (value: number) => number | null): Schema<nu
   return {
     read(node, reader, path) {
       if (isNull(node)) return 0
-      const resolved = node.kind === 'scalar' ? resolveScalar(node) : null
+      const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
       const value = resolved?.tag === '!!int' || resolved?.tag === '!!float' ? fits(Number(resolved.value)) : null
       return value ?? mismatch(node, reader, path, into)
     },
@@ -282,7 +285,7 @@ export function uint64(): Schema<number | bigint> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return 0
-      const resolved = node.kind === 'scalar' ? resolveScalar(node) : null
+      const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
       const isFinite = resolved?.tag === '!!int' || (resolved?.tag === '!!float' && Number.isFinite(resolved.value))
       const value = isFinite ? BigInt(typeof resolved.value === 'number' ? Math.trunc(resolved.value) : resolved.value) : -1n
       if (value < 0n || value >= 1n << 64n) return mismatch(node, reader, path, 'uint64')
@@ -307,7 +310,7 @@ export function goDuration(): Schema<number> {
     read(node, reader, path) {
       if (isNull(node)) return 0
       if (node.kind !== 'scalar') return mismatch(node, reader, path, 'time.Duration')
-      const resolved = resolveScalar(node)
+      const resolved = resolveTyped(node)
       if (resolved.tag === '!!int') return Number(resolved.value) / 1e6
       const value = readGoDuration(node.text)
       return typeof value === 'number' ? value : mismatch(node, reader, path, 'time.Duration')

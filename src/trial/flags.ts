@@ -13,7 +13,7 @@ export const trialFlagTable = flagTable({
 
 /** Flags that neither write outside of the data directory nor send. A new flag is off in a trial until it is listed here. */
 const harmless: ReadonlySet<string> = new Set<ServeFlagName>([
-  'config.file', 'config.auto-reload', 'config.auto-reload-interval', 'enable-feature', 'log.level', 'log.format',
+  'config.file', 'config.expand-env', 'config.auto-reload', 'config.auto-reload-interval', 'enable-feature', 'log.level', 'log.format',
   'auto-gomemlimit', 'auto-gomemlimit.ratio', 'storage.limits.file', 'storage.shards', 'storage.workers',
   'web.listen-address', 'web.config.file', 'web.access.file', 'web.open-probes', 'web.cors.origin', 'web.page-title', 'web.dashboards',
   'web.user-assets', 'web.console.templates', 'web.console.libraries', 'web.enable-lifecycle', 'web.enable-silences',

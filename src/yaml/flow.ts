@@ -1,12 +1,13 @@
 // Prints a tree on one line, so that parsing the text gives the same values.
 // Scalars keep their spelling: only a schema knows whether `yes` or `1.10` is text.
 import { unicodeEscape } from '../base/escapes.ts'
-import { resolveScalar } from './scalar.ts'
+import { expandedTag, resolveScalar } from './scalar.ts'
 import type { YamlNode } from './tree.ts'
 
 export function printFlow(node: YamlNode): string {
   if (node.kind === 'list') return `[${node.items.map(printFlow).join(', ')}]`
   if (node.kind === 'map') return `{${node.pairs.map(({ key, value }) => `${printFlow(key)}: ${printFlow(value)}`).join(', ')}}`
+  if (node.tag === expandedTag) return `${expandedTag} ${printJson(node.text)}`
   const { tag } = resolveScalar(node)
   if (tag === '!!null') return 'null'
   return tag === '!!str' || tag === '!!timestamp' ? printJson(node.text) : node.text

@@ -33,6 +33,14 @@ export function resolveScalar(node: YamlScalar): Resolved {
   return resolvePlain(node.text)
 }
 
+/** Marks text from the environment. It is a tag, so that it survives when a tree is printed and parsed again. */
+export const expandedTag = '!expanded'
+
+/** For settings that need a number or a boolean. Only these interpret text from the environment. */
+export function resolveTyped(node: YamlScalar): Resolved {
+  return node.tag === expandedTag ? resolvePlain(node.text) : resolveScalar(node)
+}
+
 /** The value of unquoted text. */
 export function resolvePlain(text: string): Resolved {
   if (['', '~', 'null', 'Null', 'NULL'].includes(text)) return { tag: '!!null' }

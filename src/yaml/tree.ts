@@ -19,7 +19,7 @@ export type YamlNode = YamlScalar | YamlMap | YamlList
 
 /**
  * Line and column begin at 1; 0 if the problem concerns the whole file.
- * `path` is always '', because the tree does not know the names of settings.
+ * `path` is '' for a problem of syntax.
  */
 export type YamlProblem = Readonly<{ file: string; line: number; column: number; path: string; message: string }>
 
@@ -95,7 +95,7 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
     // one problem for each line, because others are usually consequences
     if (problems.length >= syntaxProblemsMax || line === problems.at(-1)?.line) continue
     const lineStart = text.lastIndexOf('\n', at - 1) + 1
-    const hint = hiddenCharacter(text.slice(lineStart).split('\n', 1)[0]!.replace(/\r$/, ''))
+    const hint = hintFor(text.slice(lineStart).split('\n', 1)[0]!.replace(/\r$/, ''))
     report(at, `yaml: ${error.message.startsWith('Maximum call stack') ? 'exceeded max depth' : error.message}${hint}`)
   }
   if (problems.length > 0) return empty(document.count)
@@ -103,6 +103,11 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
   return root === null || problems.length > 0
     ? empty(document.count)
     : { root, documents: document.count, problems, place, itemDigests: remaining.digests }
+}
+
+/** A likely cause of a syntax error in this line, to append to the message. */
+function hintFor(line: string): string {
+  return hiddenCharacter(line) || (line.includes('${env:') ? ' (within [ ] and { }, a value with ${env:…} needs quotes)' : '')
 }
 
 type Report = (at: number, message: string) => void

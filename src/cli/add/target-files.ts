@@ -4,7 +4,7 @@ import { hash } from 'node:crypto'
 import { accessSync, chmodSync, constants, existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
-import { loadConfig } from '../../config/prometheus-config.ts'
+import { loadConfig, type LoadResult } from '../../config/prometheus-config.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { parseTargetGroups } from '../../discovery/target-file.ts'
 import { labelValue } from '../../model/labels.ts'
@@ -13,6 +13,8 @@ import { printProblem } from '../../schema/problem.ts'
 import { addedJobs, targetDirectories } from '../init/prometheus-file.ts'
 import { defaultBlackboxAddress, serviceDirectory } from '../init/setup.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
+import { serviceVariables } from '../init/local-service.ts'
+import { processEnvironment } from '../../config/node/environment.ts'
 
 type Kind = keyof typeof targetDirectories
 
@@ -38,7 +40,7 @@ export class TargetFiles {
     } catch {
       throw new PromhiveError('BAD_REQUEST', `cannot write to ${this.#directory}: run this command with sudo`)
     }
-    const { config, problems } = loadConfig(this.configFile, { ...io, env: (name) => process.env[name] })
+    const { config, problems } = loadServerConfig(this.configFile, io)
     if (config === null) throw new PromhiveError('CONFIG_INVALID', problems.map((problem) => printProblem(problem)).join('\n'))
     this.#jobs = config.scrapeJobs
   }
@@ -111,4 +113,13 @@ function targetsOf(groups: readonly TargetGroup[], file: string): ListedTarget[]
       return { address, instance, job: labelValue(labels, 'job'), metricsPath: labelValue(labels, '__metrics_path__'), file }
     }),
   )
+}
+
+/** The server may run with --config.expand-env. Its variables are required only if the file is invalid without them. */
+function loadServerConfig(file: string, io: ToolIo): LoadResult {
+  const ofService = serviceVariables(io)
+  const options = { ...io, env: (name: string) => processEnvironment(name) ?? ofService.get(name) }
+
+  const literal = loadConfig(file, options)
+  return literal.config === null ? loadConfig(file, { ...options, expandsEnv: true }) : literal
 }

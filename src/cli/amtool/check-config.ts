@@ -1,5 +1,4 @@
 // `check-config`: reports all problems with their positions, and settings that are accepted but will not work as they say.
-import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import { templateData } from '../../alerting/templates/data.ts'
 import type { Templates } from '../../alerting/templates/templates.ts'
 import { Secret } from '../../base/secret.ts'
@@ -7,14 +6,14 @@ import type { AlertmanagerConfig } from '../../config/alertmanager/alertmanager-
 import { loadAlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
 import { printProblem } from '../../schema/problem.ts'
 import type { Clock } from '../../ports/clock.ts'
-import type { CheckIo } from '../tool/check/io.ts'
+import type { Session } from './session.ts'
 import { sampleNotification, templatesOf } from './templates.ts'
 
 /** @returns the number of failed checks. */
-export function checkConfigs(files: readonly string[], mode: MatcherMode, io: CheckIo, clock: Clock): number {
+export function checkConfigs(files: readonly string[], { mode, env, io }: Session, clock: Clock): number {
   let failed = 0
   for (const file of files) {
-    const { config, problems } = loadAlertmanagerConfig(file, { readFile: io.readFile, mode })
+    const { config, problems } = loadAlertmanagerConfig(file, { readFile: io.readFile, mode, env })
     if (config === null) {
       io.print(`Checking '${file}'  FAILED: ${problems.map(printProblem).join('\n  ')}\n`)
       failed++

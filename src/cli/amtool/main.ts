@@ -27,6 +27,7 @@ import { addSilence, expireSilences, importSilences, querySilences, updateSilenc
 import type { SilenceChange, SilenceToAdd } from './silences.ts'
 import { renderTemplate } from './templates.ts'
 import { serviceListener } from '../init/local-service.ts'
+import { environmentOf, expandEnvOption, type ExpandEnvFlag } from '../tool/expand-env-option.ts'
 
 const userAgent = `amtool/${buildInfo.version}`
 const http = nodeHttp({ environment: process.env, userAgent })
@@ -62,7 +63,7 @@ export const commandLine = (): Command => commands(toolIo(), () => {})
 
 type GlobalFlags = Readonly<{ 'alertmanager.url': string; output: Format; timeout: number; 'http.config.file': string; 'date.format': string; versionCheck: boolean; verbose: boolean; enableFeature: string }> // prettier-ignore
 
-function sessionOf(flags: GlobalFlags, readsFile: boolean, io: ToolIo): Session {
+function sessionOf(flags: GlobalFlags & ExpandEnvFlag, readsFile: boolean, io: ToolIo): Session {
   const service = readsFile ? null : serviceListener('alertmanager.', io)
   const url = flags['alertmanager.url'] || (service?.url ?? '')
   const client = (): Client => {
@@ -75,6 +76,7 @@ function sessionOf(flags: GlobalFlags, readsFile: boolean, io: ToolIo): Session 
     hasServer: url !== '',
     printer: printerOf(flags.output, flags['date.format']),
     mode: modeOf(flags.enableFeature),
+    env: environmentOf(flags),
     nowMs: () => toolPorts.clock.nowMs(),
     io,
   }
@@ -105,6 +107,7 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
     .option('--version-check', 'warn if the Alertmanager has another version; the default', true)
     .option('--no-version-check', 'do not check the version')
     .option('--enable-feature <names>', 'parser for matchers: classic-mode or utf8-strict-mode', '')
+    .addOption(expandEnvOption())
   program.configureHelp({ showGlobalOptions: true })
 
   const verb = (parent: Command, usage: string, about: string, run: Run, isDefault = false): Command =>
@@ -114,15 +117,15 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
       .action(async (...given: unknown[]) => {
         const [words, flags] = given.length > 2 ? [given[0], given.at(-2)] : [[], given[0]]
         const readsFile = Boolean((given.at(-1) as Command).optsWithGlobals()['config.file'])
-        const session = sessionOf(program.opts<GlobalFlags>(), readsFile, io)
+        const session = sessionOf(program.opts<GlobalFlags & ExpandEnvFlag>(), readsFile, io)
         ended((await run(session, words as string[], flags as never)) !== false)
       })
   const group = (parent: Command, name: string, about: string): Command => parent.command(name).description(about).helpCommand(false)
 
   alertCommands(group(program, 'alert', 'Adds or queries alerts.'), verb)
   silenceCommands(group(program, 'silence', 'Adds, changes, expires or queries silences.'), verb)
-  verb(program, 'check-config [files...]', 'Checks configuration files and their templates, or standard input if no file is given.', ({ mode }, files) => {
-    const failed = checkConfigs(files.length === 0 ? ['/dev/stdin'] : files, mode, io, toolPorts.clock)
+  verb(program, 'check-config [files...]', 'Checks configuration files and their templates, or standard input if no file is given.', (session, files) => {
+    const failed = checkConfigs(files.length === 0 ? ['/dev/stdin'] : files, session, toolPorts.clock)
     if (failed > 0) throw new PromhiveError('CONFIG_INVALID', `failed to validate ${failed} file(s)`)
   }) // prettier-ignore
   const cluster = group(program, 'cluster', 'Shows the state of the cluster and its peers.')

@@ -2,6 +2,7 @@ import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { Client } from './client.ts'
 import type { printerOf } from './format.ts'
+import type { Environment } from '../../yaml/environment.ts'
 
 /** What a command works with. Commands throw PromhiveError, whose message is shown to the user. */
 export type Session = Readonly<{
@@ -11,6 +12,8 @@ export type Session = Readonly<{
   hasServer: boolean
   printer: ReturnType<typeof printerOf>
   mode: MatcherMode
+  /** Only with --config.expand-env. */
+  env?: Environment | undefined
   nowMs: () => number
   io: ToolIo
 }>

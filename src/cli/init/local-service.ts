@@ -13,12 +13,21 @@ type Listener = Readonly<{ url: string; httpConfigFile: string }>
 export const loginAdvice = (status: number): string =>
   status !== 401 ? '' : '\nThe server needs a login: give --http.config.file, or use sudo for the service on this machine.'
 
+/** The environment that systemd reads from the file with the flags. Empty if there is no service, or if this user may not read it. */
+export function serviceVariables(files: Files): ReadonlyMap<string, string> {
+  const text = (readText(flagsFile, files, []) ?? '').replace(/\\\r?\n/g, '')
+  const assignments = text.matchAll(/^[ \t]*(\w+) *= *(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm)
+
+  const variables = new Map<string, string>()
+  for (const [, name, doubleQuoted, singleQuoted, bare] of assignments)
+    variables.set(name!, doubleQuoted?.replace(/\\(["\\`$])/g, '$1') ?? singleQuoted ?? bare!.trimEnd())
+  return variables
+}
+
 /** The words of $ARGS. Null if there is no service, or if this user may not read its flags. */
 export function serviceArguments(files: Files): string[] | null {
-  const text = (readText(flagsFile, files, []) ?? '').replace(/\\\r?\n/g, '')
-  const last = Array.from(text.matchAll(/^[ \t]*ARGS *= *(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm)).at(-1)
-  if (last === undefined) return null
-  const value = last[1]?.replace(/\\(["\\`$])/g, '$1') ?? last[2] ?? last[3]!
+  const value = serviceVariables(files).get('ARGS')
+  if (value === undefined) return null
   return Array.from(value.matchAll(/(?:"[^"]*"|'[^']*'|\S)+/g), ([word]) => word.replace(/(["'])(.*?)\1/g, '$2'))
 }
 

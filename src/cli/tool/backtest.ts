@@ -24,6 +24,7 @@ import { ruleChecks } from '../../server/prometheus/rule-checks.ts'
 import { layOutColumns } from '../amtool/columns.ts'
 import { ApiClient, readNamedTime, secondsText, serverOf, type ApiServer } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
+import type { Environment } from '../../yaml/environment.ts'
 
 export type BacktestFlags = Readonly<{
   server: ApiServer
@@ -33,6 +34,8 @@ export type BacktestFlags = Readonly<{
   /** '' if not given. */
   alertmanagerFile: string
   alertmanagerUrl: string
+  /** Only with --config.expand-env. */
+  env?: Environment | undefined
   format: 'text' | 'json'
   notificationsMax: number
   timeoutMs: number
@@ -140,12 +143,12 @@ function sourceOf(client: ApiClient): Source {
 
 /** The routes from the file or the Alertmanager that a flag names, or else from the Alertmanager inside the server. */
 async function routingOf(
-  { server, alertmanagerFile, alertmanagerUrl }: BacktestFlags,
+  { server, alertmanagerFile, alertmanagerUrl, env }: BacktestFlags,
   io: CheckIo,
   http: Http,
 ): Promise<BacktestOptions['routing']> {
   if (alertmanagerFile !== '') {
-    const { config, problems } = loadAlertmanagerConfig(alertmanagerFile, { readFile: io.readFile, mode: 'fallback' })
+    const { config, problems } = loadAlertmanagerConfig(alertmanagerFile, { readFile: io.readFile, mode: 'fallback', env })
     if (config === null) throw invalid(problems)
     return { config, origin: alertmanagerFile }
   }

@@ -25,6 +25,7 @@ import type { QueryFormat, QueryRequest } from './query.ts'
 import { discoveryPorts, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { tsdbCommands } from './tsdb/commands.ts'
 import { defaultUrl } from '../init/local-service.ts'
+import { environmentOf, expandEnvOption, type ExpandEnvFlag } from './expand-env-option.ts'
 
 const knownFeatures: ReadonlySet<string> = new Set([
   'promql-experimental-functions', 'promql-delayed-name-removal', 'promql-duration-expr', 'promql-extended-range-selectors',
@@ -99,10 +100,10 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     check,
     'config <files...>',
     'Checks configuration files and the files that they refer to.',
-    async (files: string[], flags: CheckFlags) => {
+    async (files: string[], flags: CheckFlags & ExpandEnvFlag) => {
       const { checkConfig } = await import('./check/config.ts')
       const lookbackDeltaMs = check.opts<Record<string, number>>()['query.lookbackDelta']!
-      return checkConfig(files, { ...flags, lookbackDeltaMs, features: features() }, io)
+      return checkConfig(files, { ...flags, lookbackDeltaMs, features: features(), env: environmentOf(flags) }, io)
     },
   )
     .option('--syntax-only', 'do not check files that the configuration refers to', false)
@@ -110,6 +111,7 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     .option('--lint-fatal', 'exit with status 3 if a lint check fails', false)
     .option('--ignore-unknown-fields', 'accept unknown keys in rule files', false)
     .option('--agent', 'check for agent mode', false)
+    .addOption(expandEnvOption())
   verb(check, 'rules [files...]', 'Checks rule files, or standard input.', async (files: string[], flags: CheckFlags) => {
     const { checkRules } = await import('./check/rules.ts')
     return checkRules(files, { ...flags, features: features() }, io)
@@ -140,11 +142,12 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     .option('--extended', 'print the number of series of each metric', false)
     .addOption(new Option('--lint <names>', 'additional checks').choices(['all', 'none']).default('all'))
     .addOption(new Option('--format <format>', 'format of the exposition').choices(['auto', 'text', 'openmetrics']).default('auto'))
-  verb(check, 'service-discovery <file> <job>', 'Shows the targets that a job of a configuration discovers, before and after relabeling.', async (file: string, jobName: string, flags: { timeout: number }) => {
+  verb(check, 'service-discovery <file> <job>', 'Shows the targets that a job of a configuration discovers, before and after relabeling.', async (file: string, jobName: string, flags: { timeout: number } & ExpandEnvFlag) => {
     const { checkServiceDiscovery } = await import('./check/service-discovery.ts')
-    return checkServiceDiscovery({ configFile: file, jobName, timeoutMs: flags.timeout }, io, discoveryPorts())
+    return checkServiceDiscovery({ configFile: file, jobName, timeoutMs: flags.timeout, env: environmentOf(flags) }, io, discoveryPorts())
   }) // prettier-ignore
     .option('--timeout <duration>', 'how long to wait for answers', readDuration, 30_000)
+    .addOption(expandEnvOption())
   for (const what of ['healthy', 'ready'] as const) {
     verb(check, what, `Asks a server whether it is ${what}.`, async (flags: { url: string; 'http.config.file': string }) => {
       const { checkServer } = await import('./check/server.ts')
@@ -272,7 +275,7 @@ type TestFlags = { run: string[]; debug: boolean; diff: boolean; ignoreUnknownFi
 
 function backtestCommand(program: Command, verb: Verb, features: () => PromqlFeatures, io: ToolIo): void {
   const about = 'Shows when alerting rules would have fired over the samples of a server, and who would have been notified.'
-  verb(program, 'backtest <files...>', about, async (files: string[], flags: BacktestFlags) => {
+  verb(program, 'backtest <files...>', about, async (files: string[], flags: BacktestFlags & ExpandEnvFlag) => {
     const { backtestFiles } = await import('./backtest.ts')
     const options = {
       server: { url: flags.url, httpConfigFile: flags['http.config.file'], headers: flags.header },
@@ -280,6 +283,7 @@ function backtestCommand(program: Command, verb: Verb, features: () => PromqlFea
       end: flags.end,
       alertmanagerFile: flags['alertmanager.config.file'],
       alertmanagerUrl: flags['alertmanager.url'],
+      env: environmentOf(flags),
       format: flags.format,
       notificationsMax: flags.maxNotifications,
       timeoutMs: flags.timeout,
@@ -292,6 +296,7 @@ function backtestCommand(program: Command, verb: Verb, features: () => PromqlFea
     .option('--end <time>', 'RFC 3339 or Unix seconds, default now', '')
     .option('--alertmanager.config.file <file>', "file with the routes, default those of the server's embedded Alertmanager", '')
     .addOption(new Option('--alertmanager.url <url>', 'Alertmanager with the routes').default('').conflicts('alertmanager.config.file'))
+    .addOption(expandEnvOption())
     .addOption(
       new Option('--max-notifications <count>', 'exit with status 3 if there are more').argParser(readInteger).default(Infinity, 'any'),
     )

@@ -13,7 +13,10 @@ import { inheritReceiver, receiverConfig, type ReceiverOptions } from '../../ale
 import { always, duration, field, filePath, list, optional, Reader, struct, type ValueOf } from '../../schema/schema.ts'
 import { finishTracing, tracingConfig, type TracingOptions } from '../storage-config.ts'
 import { isNull } from '../../yaml/scalar.ts'
-import { parseYaml } from '../../yaml/tree.ts'
+import { finishSteps } from '../../base/steps.ts'
+import { expandEnvironment, type Environment } from '../../yaml/environment.ts'
+import { printFlow } from '../../yaml/flow.ts'
+import { parseYaml, type YamlTree } from '../../yaml/tree.ts'
 import { eventRecorderConfig, toEventOutputs } from './event-recorder-config.ts'
 import type { MatcherReading } from './matchers-config.ts'
 import { checkRoutes, inhibitRuleConfig, routeConfig, toInhibitRule, toRouteOptions, type RouteValue } from './route-config.ts'
@@ -32,7 +35,7 @@ export type AlertmanagerConfig = Readonly<{
   templates: readonly string[]
   /** The outputs of `--enable-feature=event-recorder`. */
   eventOutputs: EventOutputOptions
-  /** The text of the file. */
+  /** The text of the file, with its secrets. Environment variables are already replaced, so that added sections cannot use any. */
   text: string
   /** Includes defaults, and shows secrets as `<secret>`: for /api/v2/status. */
   yaml: string
@@ -69,24 +72,38 @@ export function schemaOf(reading: MatcherReading) {
 /** The sections in the form of the file. Receivers include what they inherit. */
 export type AlertmanagerValue = ValueOf<ReturnType<typeof schemaOf>> & Readonly<{ route: RouteValue }>
 
+type LoadOptions = Readonly<{
+  readFile: (path: string) => Uint8Array
+  mode: MatcherReading['mode']
+  /** Only with --config.expand-env. */
+  env?: Environment | undefined
+}>
+type FurtherCheck = (value: AlertmanagerValue, reader: Reader) => void
+
 /** Reads a file and finds all its problems at once. */
-export function loadAlertmanagerConfig(
-  path: string,
-  options: Readonly<{ readFile: (path: string) => Uint8Array; mode: MatcherReading['mode'] }>,
-): AlertmanagerLoadResult {
+export function loadAlertmanagerConfig(path: string, { readFile, mode, env }: LoadOptions): AlertmanagerLoadResult {
   const problems: ConfigProblem[] = []
-  const text = readText(path, options, problems)
-  return text === null ? { config: null, problems } : parseAlertmanagerConfig(text, path, options.mode)
+  const text = readText(path, { readFile }, problems)
+  if (text === null) return { config: null, problems }
+  if (env === undefined) return parseAlertmanagerConfig(text, path, mode)
+
+  const tree = finishSteps(expandEnvironment(parseYaml(text, path), { file: path, env }))
+  return readTree(tree, { source: printFlow(tree.root), path, mode })
 }
 
-/** Like `loadAlertmanagerConfig`, for the text of the file. @param check reports further problems. */
+/** Like `loadAlertmanagerConfig`, for a text. It never reads the environment. @param check reports further problems. */
 export function parseAlertmanagerConfig(
   source: string,
   path: string,
   mode: MatcherReading['mode'] = 'fallback',
-  check?: (value: AlertmanagerValue, reader: Reader) => void,
+  check?: FurtherCheck,
 ): AlertmanagerLoadResult {
-  const tree = parseYaml(source, path)
+  return readTree(parseYaml(source, path), { source, path, mode, check })
+}
+
+type TreeOptions = Readonly<{ source: string; path: string; mode: MatcherReading['mode']; check?: FurtherCheck | undefined }>
+
+function readTree(tree: YamlTree, { source, path, mode, check }: TreeOptions): AlertmanagerLoadResult {
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
   const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
   const warnings: string[] = []

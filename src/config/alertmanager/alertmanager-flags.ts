@@ -3,12 +3,13 @@
 import { printFlagHelp, parseFlags } from '../flag-parser.ts'
 import type { FlagValues } from '../flag-parser.ts'
 import { regexProblem } from '../../model/regex.ts'
-import { loggingFlags, webConfigFileFlag, webRoutePrefixFlag, webSystemdSocketFlag } from '../shared-flags.ts'
+import { expandEnvFlag, loggingFlags, webConfigFileFlag, webRoutePrefixFlag, webSystemdSocketFlag } from '../shared-flags.ts'
 import { bool, flagTable, float, goDuration, int, text, texts, words } from '../flag-table.ts'
 import { alertmanagerLimitFlags } from './limit-flags.ts'
 
 export const alertmanagerFlagTable = flagTable({
   'config.file': text('alertmanager.yml', 'Configuration file to load.'),
+  ...expandEnvFlag,
   'storage.path': text('data/', 'Directory of silences and the notification log.'),
   'data.retention': goDuration('120h', 'How long to keep expired silences and notifications.'),
   'data.maintenance-interval': goDuration(

@@ -12,6 +12,8 @@ import type { ConfigFiles } from '../../config/config-files.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { printProblem } from '../../schema/problem.ts'
+import { environmentIf } from '../../config/node/environment.ts'
+import type { ServeFlags } from '../../config/serve-flags.ts'
 
 export function checked(path: string, { config, problems }: AlertmanagerLoadResult): AlertmanagerConfig {
   if (config !== null) return config
@@ -35,8 +37,10 @@ export function loadTemplates(config: AlertmanagerConfig, templateFiles: ConfigF
 }
 
 /** Loads what an embedded Alertmanager needs to start. */
-export function checkAlertmanagerFiles(path: string, files: ConfigFiles): AlertmanagerConfig {
-  const config = checked(path, loadAlertmanagerConfig(path, { readFile: files.readFile, mode: 'fallback' }))
+export function checkAlertmanagerFiles(flags: ServeFlags, files: ConfigFiles): AlertmanagerConfig {
+  const path = flags['alertmanager.config.file']
+  const env = environmentIf(flags['config.expand-env'])
+  const config = checked(path, loadAlertmanagerConfig(path, { readFile: files.readFile, mode: 'fallback', env }))
   loadTemplates(config, files, nodeClock())
   return config
 }

@@ -48,10 +48,11 @@ export function embeddedAlertmanager(
     const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
     return texts.map((text) => `--${ownName}=${text}`)
   })
+  if (flags['config.expand-env']) own.push('--config.expand-env')
   const parsed = parseAlertmanagerFlags(own, { name: 'alertmanager', version: '' })
   if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const files = fallbackFiles(flags['config.fallback-path'], 'alertmanager', logger)
-  if (files !== withoutFallback) files.loadFirst(() => checkAlertmanagerFiles(flags['alertmanager.config.file'], files))
+  if (files !== withoutFallback) files.loadFirst(() => checkAlertmanagerFiles(flags, files))
   const usesCopy = files.usesCopy()
   const settings = alertmanagerSettings(parsed.flags, parsed.features, memoryLimit(1) / 8, budgetOf(flags).limitBytes)
   const server = new AlertmanagerServer(settings, logger, access, files, trial)

@@ -50,6 +50,7 @@ import { commandLineForApi } from '../../config/serve-flags.ts'
 import { requestLimits } from '../request-limits.ts'
 import type { AlertmanagerOutside } from '../../ports/outside.ts'
 import { alertmanagerOutside, type AlertmanagerTrial } from './outside.ts'
+import { environmentIf } from '../../config/node/environment.ts'
 
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
@@ -302,7 +303,8 @@ export class AlertmanagerServer {
 
   #file(): AlertmanagerConfig {
     const path = this.#settings.flags['config.file']
-    return checked(path, loadAlertmanagerConfig(path, { readFile: this.#files.readFile, mode: this.#settings.options.matcherMode }))
+    const env = environmentIf(this.#settings.flags['config.expand-env'])
+    return checked(path, loadAlertmanagerConfig(path, { readFile: this.#files.readFile, mode: this.#settings.options.matcherMode, env }))
   }
 
   async #applied(config: AlertmanagerConfig): Promise<void> {

@@ -19,11 +19,15 @@ import type { PromqlFeatures } from '../../promql/ast.ts'
 import { nodeConfigFiles } from './config-files.ts'
 import { ruleChecks } from './rule-checks.ts'
 import type { Loaded } from '../../config/loaded.ts'
+import { processEnvironment } from '../../config/node/environment.ts'
+import { variableNamesIn } from '../../yaml/environment.ts'
 
 export type { Loaded }
 
 export type LoadSettings = Readonly<{
   configFile: string
+  /** --config.expand-env */
+  expandsEnv?: boolean
   /** --storage.limits.file. Default: none. */
   limitsFile?: string
   /** Set if `configFile` is the example: the values to put into it for this server. */
@@ -87,7 +91,8 @@ function* readConfig(settings: LoadSettings, given: ConfigFiles, before?: Promet
   }
   const options = {
     ...files,
-    env: (name: string) => process.env[name],
+    env: processEnvironment,
+    expandsEnv: settings.expandsEnv,
     features: configFeatures(settings.features),
     retention: settings.retentionDefault,
     ...(settings.logLevel !== undefined && { logLevel: settings.logLevel }),
@@ -133,7 +138,7 @@ function* withRules(settings: LoadSettings, config: PrometheusConfig, files: Con
     ruleFiles: rules.known,
     warnings,
     checksums,
-    sharedChecksum: yield* combinedChecksum(shared, settings.configFile, files),
+    sharedChecksum: withVariables(yield* combinedChecksum(shared, settings.configFile, files), settings, files),
   }
 }
 
@@ -198,6 +203,15 @@ function* combinedChecksum(paths: readonly string[], configFile: string, files: 
     yield
   }
   return crc
+}
+
+/** Nodes with the same file but other values of its variables may have other targets, and so cannot do each other's work. */
+function withVariables(checksum: number, { configFile, expandsEnv = false }: LoadSettings, files: ConfigFiles): number {
+  if (!expandsEnv) return checksum
+
+  const names = variableNamesIn(decodeText(files.readFile(configFile)))
+  const values = utf8Bytes(names.map((name) => `${processEnvironment(name) ?? ''}\0`).join(''))
+  return crc32c(values, 0, values.length, checksum)
 }
 
 /** A checksum that is the same on all nodes of a hive with this configuration, whatever directory it is in. */

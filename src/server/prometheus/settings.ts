@@ -26,6 +26,7 @@ export type Settings = Readonly<{
   features: ReadonlySet<FeatureName>
   promql: PromqlFeatures
   configFile: string
+  expandsEnv: boolean
   limitsFile: string
   /** Set if no configuration file is given or found. Then the example is used, which scrapes this server. */
   example: Readonly<{ address: string; metricsPath: string }> | undefined
@@ -47,7 +48,8 @@ const retentionTimeDefaultMs = 15 * 86_400_000
 
 /** The flags that `serve` supports. If another flag has a value other than its default, it is refused with its name. */
 export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
-  'config.file', 'config.fallback-path', 'auto-gomemlimit', 'auto-gomemlimit.ratio', 'config.auto-reload', 'config.auto-reload-interval', 'web.listen-address', 'web.config.file', 'web.access.file', 'web.read-timeout',
+  'config.file', 'config.expand-env', 'config.fallback-path',
+  'auto-gomemlimit', 'auto-gomemlimit.ratio', 'config.auto-reload', 'config.auto-reload-interval', 'web.listen-address', 'web.config.file', 'web.access.file', 'web.read-timeout',
   'web.max-connections', 'web.max-notifications-subscribers', 'web.external-url', 'web.route-prefix', 'web.enable-lifecycle', 'web.open-probes',
   'web.enable-admin-api', 'web.user-assets', 'web.dashboards', 'web.console.templates', 'web.console.libraries', 'web.enable-remote-write-receiver', 'web.enable-otlp-receiver', 'web.remote-write-receiver.accepted-protobuf-messages', 'web.page-title',
   'web.remote-write-receiver.replica-label', 'web.enable-dashboard-editing', 'web.enable-config-api',
@@ -84,6 +86,7 @@ export function settingsOf({ flags, given, features }: Given): Settings {
     features,
     promql: promqlFeatures(features),
     configFile: isConfigured ? flags['config.file'] : exampleConfig,
+    expandsEnv: flags['config.expand-env'],
     limitsFile: flags['storage.limits.file'],
     example: isConfigured ? undefined : { address: ownAddress(flags), metricsPath: `${routePrefix === '/' ? '' : routePrefix}/metrics` },
     hasHistory: flags['objstore.config-file'] !== '' || flags['objstore.config'] !== '',

@@ -252,7 +252,7 @@ it('checks configurations: every problem, and what will not do what it says', as
   const bad = 'route: {receiver: a, group_wait: 1q}\nreceivers: [{name: a, slack_configs: [{}]}]\n'
   const odd = `${configuration}templates: [/t/*]\n`.replace("{url: 'http://hook/b'}", `{url: 'http://hook/{{ template "no" }}'}`)
   const own = { ...files, '/bad.yml': bad, '/odd.yml': odd, '/t/x.tmpl': '{{ define "x" }}{{ end }}' }
-  const { out, result } = await run((session, { clock }) => checkConfigs(['/bad.yml', '/odd.yml'], 'fallback', session.io, clock), [], {
+  const { out, result } = await run((session, { clock }) => checkConfigs(['/bad.yml', '/odd.yml'], session, clock), [], {
     files: own,
   })
   expect(result).toBe(1)

@@ -16,6 +16,7 @@ import { compileRelabel } from '../../../relabel/relabel.ts'
 import { populateGroup } from '../../../scrape/target.ts'
 import type { CheckIo, ExitCode } from './io.ts'
 import { checkRuleFiles, exitCodeOf, readRulesLint } from './rules.ts'
+import type { Environment } from '../../../yaml/environment.ts'
 
 export type CheckConfigOptions = Readonly<{
   /** --syntax-only: files that the configuration refers to are not checked. */
@@ -26,6 +27,8 @@ export type CheckConfigOptions = Readonly<{
   /** Whether unknown fields in rule files are ignored. */
   ignoreUnknownFields: boolean
   agent: boolean
+  /** Only with --config.expand-env. */
+  env?: Environment | undefined
   /** --query.lookback-delta of `check`. */
   lookbackDeltaMs: number
   features: PromqlFeatures
@@ -75,7 +78,8 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
   const loaded = loadConfig(file, {
     readFile: (path) => io.readFile(path),
     glob: (pattern) => (options.syntaxOnly ? [] : io.glob(pattern)),
-    env: () => undefined,
+    env: options.env ?? (() => undefined),
+ expandsEnv: options.env !== undefined,
     agent: options.agent,
   })
   if (loaded.config === null) return { config: null, ruleFiles: [], problems: loaded.problems.map(printProblem) }

@@ -15,10 +15,13 @@ import { compileRelabel } from '../../../relabel/relabel.ts'
 import type { ScrapeOptions } from '../../../scrape/options.ts'
 import { discoveredLabels, populateTarget } from '../../../scrape/target.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
+import type { Environment } from '../../../yaml/environment.ts'
 
 export type CheckServiceDiscoveryOptions = Readonly<{
   configFile: string
   jobName: string
+  /** Only with --config.expand-env. */
+  env?: Environment | undefined
   /** --timeout, default 30 s. Later answers are ignored. */
   timeoutMs: number
 }>
@@ -40,7 +43,8 @@ export async function checkServiceDiscovery(
   const { config, problems } = loadConfig(options.configFile, {
     readFile: (path) => io.readFile(path),
     glob: (pattern) => io.glob(pattern),
-    env: () => undefined,
+    env: options.env ?? (() => undefined),
+    expandsEnv: options.env !== undefined,
   })
   if (config === null) return fail([`Cannot load config ${options.configFile}`, ...problems.map((problem) => `  ${printProblem(problem)}`)])
   const job = config.scrapeJobs.find((each) => each.options.jobName === options.jobName)

@@ -6,7 +6,7 @@ import { checkAlertmanagerFiles } from '../../../server/alertmanager/config-file
 import { checkHistory } from '../../../server/history.ts'
 import { loadUsable } from '../../../server/prometheus/configuration.ts'
 import { actedOnFlags, checkIsAlone, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
-import { serviceArguments } from '../../init/local-service.ts'
+import { serviceArguments, serviceVariables } from '../../init/local-service.ts'
 import { dataDirectory, flagsFile } from '../../init/setup.ts'
 import { checkAccess } from '../access.ts'
 import type { CheckIo, ExitCode } from './io.ts'
@@ -29,16 +29,18 @@ export function checkService(given: readonly string[], io: CheckIo): ExitCode {
   }
   const named = (...paths: string[]): string[] => [...new Set(paths)].filter((path) => path !== '')
   report(settings.configFile, loadUsable(settings, io))
-  for (const file of named(flags['alertmanager.config.file'])) report(file, checkAlertmanagerFiles(file, io))
+  for (const file of named(flags['alertmanager.config.file'])) report(file, checkAlertmanagerFiles(flags, io))
   const webFiles = named(flags['web.config.file'], flags['alertmanager.web.config.file'], flags['pushgateway.web.config.file'])
   return checkWebConfig(webFiles, io) || checkAccess(named(flags['web.access.file']), io)
 }
 
-/** Returns the flags of the service, and changes to its directory and user: root could read files that the service cannot. */
+/** Returns the flags of the service, and takes on its variables, directory and user: root could read files that the service cannot. */
 function enterService(io: CheckIo): string[] {
   if (process.getuid?.() !== 0) throw new PromhiveError('BAD_REQUEST', 'cannot check the service: run this command with sudo')
   const words = serviceArguments(io)
   if (words === null) throw new PromhiveError('NOT_FOUND', `cannot find ARGS in ${flagsFile}: run \`promhive init --service\` first`)
+  Object.assign(process.env, Object.fromEntries(serviceVariables(io)))
+
   const { uid, gid } = statSync(dataDirectory)
   process.chdir(dataDirectory)
   // Node's type declarations lack this function

@@ -1,0 +1,69 @@
+// --config.expand-env with real processes: values reach the target and the pager, and secrets nothing else.
+import { spawnSync } from 'node:child_process'
+import { join } from 'node:path'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
+import { Exporter } from '../support/exporter.ts'
+import { freePort } from '../support/processes.ts'
+import { node, program, ServerHome } from '../support/server.ts'
+
+const authorization = { credentials: '${env:PEER_TOKEN}' }
+const home = new ServerHome({
+  config: JSON.stringify({
+    global: { scrape_interval: '${env:PEER_INTERVAL:-1s}', evaluation_interval: '1s' },
+    rule_files: ['rules.yml'],
+    scrape_configs: [{ job_name: 'a', authorization, static_configs: [{ targets: ['${env:PEER}'] }] }],
+  }),
+  files: {
+    'rules.yml': JSON.stringify({ groups: [{ name: 'g', rules: [{ alert: 'A', expr: 'vector(1)', labels: authorization }] }] }),
+    'am.yml': JSON.stringify({
+      route: { receiver: 'pager', group_wait: '0s' },
+      receivers: [{ name: 'pager', webhook_configs: [{ url: 'http://${env:PEER}/page', http_config: { authorization } }] }],
+    }),
+  },
+})
+afterAll(() => home.remove())
+
+it('scrapes and pages with a token from the environment, and shows it nowhere', { timeout: 120_000 }, async () => {
+  const token = 'hunter2: "#$1'
+  const received = {}
+  const peer = await Exporter.start((request, response) => {
+    received[request.url] = request.headers.authorization
+    response.end()
+  })
+  onTestFinished(() => peer.stop())
+
+  const alertmanager = `127.0.0.1:${await freePort()}`
+  home.wrap = ['env', `PEER=${peer.address}`, `PEER_TOKEN=${token}`]
+  const server = await home.start(
+    '--config.expand-env',
+    '--web.enable-lifecycle',
+    `--config.fallback-path=${join(home.path, 'fallback')}`,
+    `--alertmanager.config.file=${join(home.path, 'am.yml')}`,
+    `--alertmanager.web.listen-address=${alertmanager}`,
+  )
+  onTestFinished(() => server.stop('SIGKILL'))
+
+  expect((await fetch(`${server.url}/-/reload`, { method: 'POST' })).status).toBe(200)
+  await expect.poll(() => received, { timeout: 40_000 }).toEqual({ '/metrics': `Bearer ${token}`, '/page': `Bearer ${token}` })
+
+  for (const url of [`${server.url}/api/v1/status/config`, `${server.url}/api/v1/alerts`, `http://${alertmanager}/api/v2/status`]) {
+    const text = await (await fetch(url)).text()
+    expect(text).toContain('credentials')
+    expect(text).not.toContain('hunter2')
+  }
+  expect(server.log).not.toContain('hunter2')
+  expect(spawnSync('grep', ['-r', 'hunter2', home.path]).status).toBe(1)
+})
+
+it.each([
+  'tool check config prometheus.yml',
+  'tool check service-discovery prometheus.yml a',
+  'amtool check-config am.yml',
+  'amtool config routes --config.file=am.yml',
+])('%s names the variable that is not set', { timeout: 60_000 }, (command) => {
+  const options = { cwd: home.path, env: { ...process.env, PEER: '127.0.0.1:1' }, encoding: 'utf8' }
+  const { status, stdout, stderr } = spawnSync(node, [program, ...command.split(' '), '--config.expand-env'], options)
+
+  expect(status).toBe(1)
+  expect((stdout + stderr).match(/\w+ is not set/g)).toEqual(['PEER_TOKEN is not set'])
+})
