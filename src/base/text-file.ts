@@ -56,7 +56,8 @@ function wellFormed(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key.toWellFormed(), wellFormed(inner)]))
 }
 
-function decodeUtf16(bytes: Uint8Array): string | null {
+/** Null without the byte-order mark of UTF-16. */
+export function decodeUtf16(bytes: Uint8Array): string | null {
   const name = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : bytes[0] === 0xfe && bytes[1] === 0xff ? 'utf-16be' : null
   if (name === null) return null
   try {

@@ -21,11 +21,22 @@ type Found = Omit<Document, 'dashboard'> & Readonly<{ dashboard: Json | null }>
 export const isYaml = (file: string): boolean => /\.ya?ml$/i.test(file)
 export const withoutBom = (text: string): string => text.replace(/^\uFEFF/, '')
 
-/** @throws PromhiveError DECODE for a file without dashboards. */
+/** Names the first line with bytes that could not be decoded; '' if there is none. */
+export function encodingProblem(text: string): string {
+  const at = text.indexOf('\uFFFD')
+  return at < 0 ? '' : `line ${text.slice(0, at).split('\n').length} has characters that are shown as \uFFFD: save the file as UTF-8`
+}
+
+/**
+ * Empty for a provisioning file of Grafana, which people keep beside their dashboards.
+ * @throws PromhiveError DECODE for any other file without dashboards.
+ */
 export function documentsOf(text: string, file: string): readonly Document[] {
   // PowerShell's `>` writes UTF-16, whose byte order mark is invalid in UTF-8
   if (text.startsWith('\uFFFD\uFFFD') && text.includes('\0'))
     throw new PromhiveError('DECODE', `cannot read a dashboard from ${file}: it is in UTF-16; save it as UTF-8`)
+  if (isYaml(file) && isProvisioning(withoutBom(text))) return []
+
   const found: readonly Found[] = isYaml(file)
     ? ofYaml(withoutBom(text), file)
     : [{ name: '', folder: '', text, dashboard: dashboardIn(parsed(text, file)) }]
@@ -33,6 +44,10 @@ export function documentsOf(text: string, file: string): readonly Document[] {
   if (good.length === 0) throw new PromhiveError('DECODE', `cannot read a dashboard from ${file}: there is none in it`)
   return good
 }
+
+/** The file lists providers of dashboards, or data sources. Before Grafana 5, the list of providers was the whole file. */
+const isProvisioning = (yaml: string): boolean =>
+  !/^(kind|panels|rows):/m.test(yaml) && /^(providers:|datasources:|[- ] type: *['"]?file\b)/m.test(yaml)
 
 function parsed(text: string, file: string): unknown {
   try {

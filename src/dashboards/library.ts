@@ -5,7 +5,7 @@ import { messageOf, PromhiveError } from '../base/errors.ts'
 import { isInaccessible } from '../base/file-errors.ts'
 import { limits } from '../base/limits.ts'
 import { dashboardOf } from './dashboard.ts'
-import { documentsOf, isYaml, type Document } from './documents.ts'
+import { documentsOf, encodingProblem, isYaml, type Document } from './documents.ts'
 import { metricsIn } from './expression-metrics.ts'
 import { textOf, type Json } from './json.ts'
 import type { JobMetrics } from './own/job-metrics.ts'
@@ -282,7 +282,7 @@ export class DashboardLibrary {
         }
         entries.push({ listed: { ...listed, ...address }, metrics, at, needs: [] })
       }
-      return { ...file, stamp, problem: '', entries, source }
+      return { ...file, stamp, problem: encodingProblem(text), entries, source }
     } catch (thrown) {
       // Without a stamp, the next check reads the file again
       return { ...failed(messageOf(thrown)), ...(isInaccessible(thrown) && { stamp: '' }) }

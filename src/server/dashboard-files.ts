@@ -9,6 +9,7 @@ import type { DashboardFiles } from '../dashboards/library.ts'
 import { isForeignFile } from '../ports/foreign-files.ts'
 import { readBelow } from './assets.ts'
 import { documentKinds } from '../documents/kinds.ts'
+import { decodeUtf16 } from '../base/text-file.ts'
 
 const depthMax = 8
 
@@ -20,7 +21,7 @@ export function dashboardFiles(directory: string): DashboardFiles | null {
     list: () => filesBelow(directory, '', 0),
     read: (path) => {
       const bytes = readBelow(directory, path)
-      return bytes === null ? null : new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
+      return bytes === null ? null : (decodeUtf16(bytes) ?? new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes))
     },
     whyReadOnly: (path) => whyReadOnly(directory, path),
   }

@@ -7,10 +7,13 @@ import { dashboardOf } from '../../../dashboards/dashboard.ts'
 import { documentsOf } from '../../../dashboards/documents.ts'
 import { dashboardFiles } from '../../../server/dashboard-files.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
+import { readText } from '../../../config/config-files.ts'
+import { printProblem, type ConfigProblem } from '../../../schema/problem.ts'
 
 /** @param paths files, or directories as for --web.dashboards. */
 export function checkDashboards(paths: readonly string[], { lintFatal }: Readonly<{ lintFatal: boolean }>, io: CheckIo): ExitCode {
-  let [hasFailed, hasRemarks] = [false, false]
+  let hasFailed = false
+  let hasRemarks = false
   const check = (path: string): void => {
     try {
       const stat = statSync(path)
@@ -38,8 +41,16 @@ function filesIn(directory: string): readonly string[] {
 function printRemarks(file: string, io: CheckIo): boolean {
   // Text from the file must not begin a line of a CI log, or control the terminal
   const print = (line: string): void => io.print(line.replace(/\p{Cc}/gu, ' '))
+
+  const problems: ConfigProblem[] = []
+  const text = readText(file, io, problems)
+  if (text === null) throw new Error(printProblem(problems[0]!))
+
+  const documents = documentsOf(text, file)
+  if (documents.length === 0) print('  SKIPPED: a provisioning file of Grafana')
+
   let hasRemarks = false
-  for (const { dashboard, name } of documentsOf(new TextDecoder().decode(io.readFile(file)), file)) {
+  for (const { dashboard, name } of documents) {
     const { title, missing, panels: all } = dashboardOf(dashboard, { uid: name || file, folder: '', isOwn: false, readOnly: '' })
     const panels = all.filter(({ kind }) => kind !== 'row')
     const remarked = panels.filter((panel) => panel.missing !== '')
