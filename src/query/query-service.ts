@@ -144,7 +144,7 @@ export class QueryService {
   /** Null if the feature query-cost is off. */
   readonly #cost: CostMetrics | null
   /** Counts partial responses. Null on a standalone server without a bucket, whose own data is always complete. */
-  readonly #partial: Numbers | null
+  readonly #partial: Numbers
 
   constructor(options: QueryServiceOptions) {
     this.#options = options
@@ -170,7 +170,7 @@ export class QueryService {
     )
     this.#cost = options.costLimits() === null ? null : new CostMetrics(metrics)
     const partialHelp = 'Queries that could not read all samples, those of rules included.'
-    this.#partial = options.queryable.isLocal() ? null : metrics.counter('promhive_partial_responses_total', partialHelp)
+    this.#partial = metrics.counter('promhive_partial_responses_total', partialHelp)
     const slice = (name: string): Slice => new Slice(durations, histograms, name)
     this.#queued = slice('queue_time')
     this.#prepared = slice('prepare_time')
@@ -511,7 +511,7 @@ export class QueryService {
       const answer = this.#withStream(stage.answer, coordinator, signal)
       const { lacks, warnings, infos } = read
       if (canBatch || 'vectors' in answer) return answer as T
-      if (lacks.length > 0) this.#partial?.inc()
+      if (lacks.length > 0) this.#partial.inc()
       return {
         ...answer,
         ...('values' in answer && { canBatch }),
