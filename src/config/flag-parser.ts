@@ -104,10 +104,18 @@ function finish<const T extends readonly FlagSpec[]>(table: T, given: ReadonlyMa
     const initial = spec.initial === undefined ? undefined : typeof spec.initial === 'string' ? [spec.initial] : spec.initial
     const written = given.get(spec.name) ?? initial
     const value = written === undefined ? zero(spec.kind) : readValue(spec, written)
-    if (typeof value === 'object' && 'problem' in value) return { kind: 'problem', message: value.problem }
+    if (typeof value === 'object' && 'problem' in value)
+      return { kind: 'problem', message: `${value.problem} (${adviceFor(spec, written![0]!)})` }
     flags[spec.name] = value
   }
   return { kind: 'flags', flags: Object.freeze(flags) as FlagValues<T>, given: new Set(given.keys()) }
+}
+
+/** Kingpin's messages about a value do not say which flag has it. */
+function adviceFor({ name, kind }: FlagSpec, text: string): string {
+  const usualUnits: Partial<Record<FlagKind, readonly string[]>> = { duration: ['s', 'd'], goDuration: ['s', 'h'], size: ['MB', 'GB'] }
+  const examples = /^\d+$/.test(text) ? usualUnits[kind]?.map((unit) => text + unit) : undefined
+  return examples === undefined ? `in --${name}` : `--${name} needs a unit, as in ${examples.join(' or ')}`
 }
 
 function zero(kind: FlagKind): Value {

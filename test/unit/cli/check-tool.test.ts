@@ -217,3 +217,15 @@ it.each([
   expect(err.join('\n')).toContain(`(${hint})`)
   expect(err.join('\n')).not.toMatch(/[\r\u00a0]/)
 })
+
+it.each([
+  { name: 'an empty directory', pattern: '*.yml', files: { '/targets': '' }, warns: false },
+  { name: 'a missing directory', pattern: '*.yml', files: {}, warns: true },
+  { name: 'files with another extension', pattern: '*.yml', files: { '/targets': '', '/targets/a.yaml': '' }, warns: true },
+  { name: 'a missing file', pattern: 'a.yml', files: { '/targets': '' }, warns: true },
+])('check config: file_sd with $name warns: $warns', ({ pattern, files, warns }) => {
+  const { io, out } = told({ ...files, '/p.yml': `scrape_configs: [{job_name: a, file_sd_configs: [{files: ["targets/${pattern}"]}]}]` })
+
+  expect(checkConfig(['/p.yml'], options, io)).toBe(0)
+  expect(out.join().includes('WARNING')).toBe(warns)
+})

@@ -1,4 +1,5 @@
 // `check config`. Source: prometheus cmd/promtool.
+import { dirname } from 'node:path'
 import { appendAll } from '../../../base/append-all.ts'
 import { loadConfig } from '../../../config/prometheus-config.ts'
 import type { PrometheusConfig } from '../../../config/prometheus-config.ts'
@@ -79,7 +80,7 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
     readFile: (path) => io.readFile(path),
     glob: (pattern) => (options.syntaxOnly ? [] : io.glob(pattern)),
     env: options.env ?? (() => undefined),
- expandsEnv: options.env !== undefined,
+    expandsEnv: options.env !== undefined,
     agent: options.agent,
   })
   if (loaded.config === null) return { config: null, ruleFiles: [], problems: loaded.problems.map(printProblem) }
@@ -186,7 +187,8 @@ function targetFileProblems(section: DiscoveryConfig, of: string, check: (group:
   if (section.kind !== 'file') return []
   return section.files.flatMap((pattern) => {
     const matches = io.glob(pattern)
-    if (matches.length === 0) io.print(`  WARNING: file ${quote(pattern)} for file_sd in ${of} does not exist`)
+    if (matches.length === 0 && !awaitsFirstFile(pattern, io))
+      io.print(`  WARNING: file ${quote(pattern)} for file_sd in ${of} does not exist`)
     return matches.flatMap((file) => {
       try {
         const groups = parseTargetGroups(io.readFile(file), /\.json$/i.test(file) ? 'json' : 'yaml', (i) => `${file}:${i}`)
@@ -196,4 +198,10 @@ function targetFileProblems(section: DiscoveryConfig, of: string, check: (group:
       }
     })
   })
+}
+
+/** A pattern for an empty directory, such as `promhive init` creates, is no mistake. Beside files that it misses, it may be one. */
+function awaitsFirstFile(pattern: string, io: CheckIo): boolean {
+  const directory = dirname(pattern)
+  return pattern.includes('*') && io.exists(directory) && io.glob(`${directory}/*`).length === 0
 }
