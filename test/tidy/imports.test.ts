@@ -57,6 +57,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/access': ['src/base', 'src/model', 'src/ports', 'src/schema', 'src/config', 'src/api/edge'],
   'src/backtest': [...belowStorage, 'src/template', 'src/notifier', 'src/alerting', 'actors'],
   'src/trial': [...belowStorage, 'src/storage/shared', 'src/query', 'src/api', 'src/alerting', 'src/dashboards'],
+  'src/config/version-changes': ['src/model', 'src/promql', 'src/yaml'],
   'src/simulation': ['src', 'protocols', 'cluster', 'actors'],
   'src/relabel': ['src/base', 'src/model'],
   'src/template': ['src/base', 'src/model'],

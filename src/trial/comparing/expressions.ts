@@ -1,6 +1,7 @@
 // Lets both engines evaluate an expression on the samples of Prometheus.
 import { trialPath, type Outcome } from '../../../protocols/http/trial.ts'
 import { messageOf } from '../../base/errors.ts'
+import { callsHoltWinters } from '../../config/version-changes/applicable.ts'
 import type { Expr, PromqlFeatures } from '../../promql/ast.ts'
 import { printExpr } from '../../promql/print.ts'
 import { nodesOf } from '../../promql/walk.ts'
@@ -36,7 +37,7 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
     if (!hasCode(thrown, 'PROMQL_PARSE', 'PROMQL_EXECUTION')) throw thrown
     await engines.theirs(query, range)
     const links = resultLinks(query, range.endMs)
-    return messageOf(thrown).includes('"holt_winters"')
+    return callsHoltWinters(query)
       ? { verdict: 'version', detail: 'Since Prometheus 3.0, holt_winters is named double_exponential_smoothing.', links }
       : { verdict: 'different', detail: `Only Promhive fails: ${messageOf(thrown)}`, links }
   }

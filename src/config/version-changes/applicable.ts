@@ -1,0 +1,157 @@
+// Finds the changes of changes.ts that apply to the flags, the configuration and the queries of a Prometheus. It reads plain YAML, because
+// some of the changes make a file invalid for Promhive.
+import type { Matcher } from '../../model/matcher.ts'
+import { compileMatcher } from '../../model/matching.ts'
+import { openMetricsFloat } from '../../model/number-text.ts'
+import type { Expr } from '../../promql/ast.ts'
+import { allFeatures, parseExpr } from '../../promql/parse/parse.ts'
+import { nodesOf } from '../../promql/walk.ts'
+import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
+import { describeChange, predates, type VersionChangeId } from './changes.ts'
+
+export type NamedExpression = Readonly<{ name: string; query: string }>
+
+export type OldServer = Readonly<{
+  version: string
+  /** The names in --enable-feature. */
+  features: readonly string[]
+  /** The text of prometheus.yml. */
+  configYaml: string
+  queries: readonly NamedExpression[]
+}>
+
+/**
+ *   refused   Promhive does not load the file
+ *   changed   Promhive runs, but behaves differently
+ *   possible  it depends on targets or receivers
+ */
+export type ChangeEffect = 'refused' | 'changed' | 'possible'
+
+/** `name` is the affected flag, section, job or query. */
+type Finding = Readonly<{ id: VersionChangeId; effect: ChangeEffect; name: string }>
+export type ApplicableChange = Finding & Readonly<{ detail: string; remedy: string }>
+
+/** Never throws. Text that cannot be parsed has no changes. */
+export function applicableChanges({ version, features, configYaml, queries }: OldServer): ApplicableChange[] {
+  const config = parseYaml(configYaml, 'prometheus.yml').root
+  const findings = [
+    ...ofFeatures(features),
+    ...ofOutputs(config, features),
+    ...ofScraping(config, features),
+    ...queries.flatMap((query) => [...ofQuery(query)]),
+  ]
+  return findings.filter(({ id }) => predates(version, id)).map((finding) => ({ ...finding, ...describeChange(finding.id) }))
+}
+
+const replacedFeatures: ReadonlyMap<string, VersionChangeId> = new Map([
+  ['agent', 'agentFeature'],
+  ['remote-write-receiver', 'remoteWriteFeature'],
+  ['otlp-write-receiver', 'otlpFeature'],
+])
+
+function* ofFeatures(features: readonly string[]): Generator<Finding> {
+  for (const [feature, id] of replacedFeatures)
+    if (features.includes(feature)) yield { id, effect: 'changed', name: `--enable-feature=${feature}` }
+}
+
+type Section = YamlNode | undefined
+
+const pairsOf = (node: Section) => (node?.kind === 'map' ? node.pairs : [])
+const child = (node: Section, name: string): Section => pairsOf(node).find(({ key }) => key.text === name)?.value
+const textOf = (node: Section): string => (node?.kind === 'scalar' ? node.text : '')
+const setting = (node: Section, name: string): string => textOf(child(node, name))
+
+function itemsOf(node: Section, name: string): readonly YamlNode[] {
+  const list = child(node, name)
+  return list?.kind === 'list' ? list.items : []
+}
+
+function* ofOutputs(config: Section, features: readonly string[]): Generator<Finding> {
+  for (const { key, value } of pairsOf(child(child(config, 'global'), 'external_labels'))) {
+    const hasVariable = /\$[\w{]/.test(textOf(value).replaceAll('$$', ''))
+    if (hasVariable && !features.includes('expand-external-labels'))
+      yield { id: 'externalLabels', effect: 'changed', name: `External label ${key.text}` }
+  }
+
+  if (itemsOf(child(config, 'alerting'), 'alertmanagers').some((one) => setting(one, 'api_version') === 'v1'))
+    yield { id: 'alertmanagerV1', effect: 'refused', name: 'alerting.alertmanagers' }
+
+  if (itemsOf(config, 'remote_write').some((one) => setting(one, 'url').startsWith('https:') && setting(one, 'enable_http2') === ''))
+    yield { id: 'remoteWriteHttp2', effect: 'possible', name: 'remote_write' }
+}
+
+function* ofScraping(config: Section, features: readonly string[]): Generator<Finding> {
+  const jobs = itemsOf(config, 'scrape_configs')
+  for (const job of jobs) {
+    const name = `Job ${setting(job, 'job_name')}`
+    if (child(job, 'scrape_classic_histograms') !== undefined) yield { id: 'classicHistograms', effect: 'refused', name }
+    if (lacksPort(job) && !features.includes('no-default-scrape-port')) yield { id: 'defaultPort', effect: 'changed', name }
+    if (itemsOf(job, 'metric_relabel_configs').some(relabelsWholeBound)) yield { id: 'bounds', effect: 'changed', name }
+  }
+
+  // An entry of `scrape_config_files` stands for jobs that have no settings of their own
+  const allJobs = [...jobs, ...itemsOf(config, 'scrape_config_files')]
+  const inherited = (job: Section, name: string): string => setting(job, name) || setting(child(config, 'global'), name)
+  const asksForUtf8 = (job: Section): boolean =>
+    inherited(job, 'metric_name_escaping_scheme') !== 'underscores' && inherited(job, 'metric_name_validation_scheme') !== 'legacy'
+
+  if (features.includes('native-histograms') && allJobs.some((job) => inherited(job, 'scrape_native_histograms') === ''))
+    yield { id: 'nativeHistograms', effect: 'changed', name: '--enable-feature=native-histograms' }
+  if (allJobs.some(asksForUtf8)) yield { id: 'utf8Names', effect: 'possible', name: 'scrape_configs' }
+  if (allJobs.some((job) => setting(job, 'fallback_scrape_protocol') === ''))
+    yield { id: 'contentType', effect: 'possible', name: 'scrape_configs' }
+}
+
+/** Whether the instance of a static target is an address without a port. */
+function lacksPort(job: Section): boolean {
+  if (itemsOf(job, 'relabel_configs').some((rule) => ['instance', '__address__'].includes(setting(rule, 'target_label')))) return false
+  return itemsOf(job, 'static_configs')
+    .filter((group) => setting(child(group, 'labels'), 'instance') === '')
+    .some((group) => itemsOf(group, 'targets').some((target) => !/:\d+$/.test(textOf(target))))
+}
+
+const boundLabels = ['le', 'quantile']
+
+/** The expression covers several labels, so this only looks for an alternative that is a whole number, and for no ".0" anywhere. */
+function relabelsWholeBound(rule: Section): boolean {
+  const readsBound = itemsOf(rule, 'source_labels').some((label) => boundLabels.includes(textOf(label)))
+  const regex = setting(rule, 'regex')
+  return readsBound && /(^|[;(|])\d+($|[;)|])/.test(regex) && !/\.0(?!\d)/.test(regex)
+}
+
+function* ofQuery({ name, query }: NamedExpression): Generator<Finding> {
+  if (callsHoltWinters(query)) yield { id: 'holtWinters', effect: 'refused', name }
+
+  const { expr } = parseExpr(query, allFeatures)
+  const nodes = expr === null ? [] : nodesOf(expr)
+  if (nodes.some((node) => node.kind === 'selector' && node.matchers.some(dependsOnSpelling)))
+    yield { id: 'bounds', effect: 'changed', name }
+  if (nodes.some(lacksSecondStep)) yield { id: 'openRanges', effect: 'changed', name }
+}
+
+/** Whether only the old name of the function makes a query invalid. */
+export function callsHoltWinters(query: string): boolean {
+  const renamed = query.replace(/\bholt_winters\b/g, 'double_exponential_smoothing')
+  return renamed !== query && parseExpr(query, allFeatures).expr === null && parseExpr(renamed, allFeatures).expr !== null
+}
+
+/** Whether a matcher names a bound, such as 1 or 1000000, but not the float that is now stored for it: 1.0 or 1e+06. */
+function dependsOnSpelling(matcher: Matcher): boolean {
+  if (!boundLabels.includes(matcher.name)) return false
+  const positive = compileMatcher({ ...matcher, kind: matcher.kind.endsWith('~') ? '=~' : '=' })
+  const numbers = matcher.value.replaceAll('\\', '').match(/-?\d+(\.\d+)?(e[+-]?\d+)?/gi) ?? []
+  return numbers.some((text) => positive.matches(text) && !positive.matches(openMetricsFloat(Number(text))))
+}
+
+const needTwoSamples = ['rate', 'irate', 'increase', 'delta', 'idelta', 'deriv', 'predict_linear', 'changes', 'resets']
+
+function lacksSecondStep(node: Expr): boolean {
+  if (node.kind !== 'call' || !needTwoSamples.includes(node.func)) return false
+  const [window] = node.args
+  return (
+    window?.kind === 'subquery' &&
+    window.range.kind === 'constant' &&
+    window.step?.kind === 'constant' &&
+    window.range.ms === window.step.ms
+  )
+}
