@@ -89,8 +89,11 @@ export interface SharedLog extends Log {
   refresh(shard: ShardId): Promise<Readonly<{ first: Offset; end: Offset }>>
   /** Whether a shard's log exists. Throws UNAVAILABLE if NATS does not respond. */
   isThere(shard: ShardId): Promise<boolean>
-  /** The server that leads a shard's log; null if that is unknown, or if no other server could. Never rejects. */
-  leaderOf(shard: ShardId): Promise<string | null>
+  /**
+   * The server that leads a shard's log; null if that is unknown, or if no other server could. Never rejects.
+   * @param waitsForSync waits long enough for a server with a slow disk.
+   */
+  leaderOf(shard: ShardId, waitsForSync?: boolean): Promise<string | null>
   /** Asks the leader of a shard's log to hand over to another server. Throws UNAVAILABLE. */
   stepDown(shard: ShardId): Promise<void>
   /**

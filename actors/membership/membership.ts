@@ -1,7 +1,7 @@
 // The interface through which the rest of a node sees the hive: the table, which nodes are alive, who leads each shard, and which work is
 // this node's. node-membership.ts implements it.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
-import type { DiskReport, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
+import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
 import { DiskSpace } from '../../cluster/placement/disk-space.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
 import type { WorkItem } from '../../cluster/placement/work-owner.ts'
@@ -36,8 +36,9 @@ export type KnownWork = Readonly<{
   groups(): readonly WorkItem[]
   /** The costs of the items that this node works on. */
   costs?(): WorkCosts
-  /** Scrape jobs for which service discovery is failing. */
+  /** Scrape jobs for which service discovery is failing, or whose targets only other nodes reach. */
   failingJobs(): readonly string[]
+  scrapeTrouble?(): ScrapeTrouble | undefined
 }>
 
 /**

@@ -18,7 +18,7 @@ import {
   type TableRow,
 } from '../../protocols/bus/cluster-table.ts'
 import { recordFormats } from '../../protocols/bus/older-members.ts'
-import type { DiskReport, Heartbeat, SentHeartbeat, SlowPart } from '../../protocols/bus/heartbeat.ts'
+import type { DiskReport, Heartbeat, ScrapeTrouble, SentHeartbeat, SlowPart } from '../../protocols/bus/heartbeat.ts'
 import { subjects } from '../../protocols/bus/subjects.ts'
 import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
@@ -268,6 +268,11 @@ export class NodeMembership implements Membership {
     return this.#slow.partOf(node)
   }
 
+  scrapeTroubleOf(node: NodeId): ScrapeTrouble | undefined {
+    if (node === this.number) return this.#assigner.known.scrapeTrouble?.()
+    return this.isAlive(node) ? this.#liveness.latestOf(node)?.scrapes : undefined
+  }
+
   reportSyncsBy(syncMs: () => number): void {
     this.#slow.syncMs = syncMs
   }
@@ -445,12 +450,14 @@ export class NodeMembership implements Membership {
   #sendHeartbeat(): void {
     if (this.fence !== null) return
     const disk = this.#diskReport()
+    const scrapes = this.scrapeTroubleOf(this.number)
     const heartbeat: Heartbeat & SentHeartbeat = {
       ...this.clocks.read(),
       ...this.#assigner.report(),
       ...(this.#endedMs !== null && { idleMs: this.#deps.clock.monotonicMs() - this.#endedMs }),
       ...(this.#incarnation !== null && { epoch: this.#incarnation.epoch }),
       ...(disk !== undefined && { disk }),
+      ...(scrapes !== undefined && { scrapes }),
       latency: this.#slow.report(),
       firsts: this.#ledShards,
       revision: this.table.revision,

@@ -1,5 +1,6 @@
 // Manages all scraping of a process. Takes the jobs of a configuration and the target groups from discovery, and has a pool for each job.
 // It also serves the API's requests about targets.
+import type { Cancellation } from '../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../src/base/metrics.ts'
@@ -19,6 +20,7 @@ import { ScrapeMemory } from '../../src/scrape/scrape-memory.ts'
 import { BufferPool } from '../../src/scrape/buffers.ts'
 import { scrapeMetrics } from '../../src/scrape/metrics.ts'
 import type { ScrapeFeatures, ScrapeOptions } from '../../src/scrape/options.ts'
+import { probeTarget } from '../../src/scrape/probe.ts'
 import { jobDependencies, type FailureLog, type ScrapeDependencies } from '../../src/scrape/dependencies.ts'
 import type { TargetScrape } from '../../src/scrape/target-scrape.ts'
 import type { Pause, TargetAddress } from '../../protocols/bus/control.ts'
@@ -29,6 +31,7 @@ import type { WorkShare } from '../membership/membership.ts'
 import type { Pauses } from '../runtime/pauses.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
+import type { LastScrape } from './failed-scrapes.ts'
 import { scrapePool } from './machine.ts'
 import { SlotSteps, SlotTimers } from '../target/slot-timers.ts'
 import { ScrapePool, type SlotDependencies } from './pool.ts'
@@ -325,6 +328,21 @@ export class ScrapeManager {
   /** In a hive: all targets, including those that other nodes scrape. */
   workItems(): WorkItem[] {
     return [...this.#jobs.values()].flatMap(({ pool }) => pool.items)
+  }
+
+  *lastScrapes(): Iterable<LastScrape> {
+    for (const [job, { pool }] of this.#jobs)
+      for (const { target, health, lastScrapeMs } of pool.scrapes()) yield { job, target, health, lastScrapeMs }
+  }
+
+  /** In a hive: whether a target of any node responds to this one. False if it is unknown here, or paused. */
+  async probe(keyHash: number, signal: Cancellation): Promise<boolean> {
+    for (const [name, { pool }] of this.#jobs) {
+      const target = pool.find(keyHash)
+      if (target !== undefined)
+        return this.#slotting.pausedUntilMs(name, target.url) === 0 && probeTarget(target, pool.job, this.#deps, signal)
+    }
+    return false
   }
 
   costs(): ItemCost[] {

@@ -262,6 +262,19 @@ export class ScrapePool {
     return this.#relabelled.flatMap(({ loopbackUrls }) => loopbackUrls)
   }
 
+  /** In a hive: a target of any node. */
+  find(keyHash: number): Target | undefined {
+    return this.#relabelled
+      .values()
+      .map((group) => group.find(keyHash))
+      .find((target) => target !== undefined)
+  }
+
+  /** Like `active`, without the cost of sorting. */
+  scrapes(): Iterable<TargetScrape> {
+    return this.#active.values().map(({ scrape }) => scrape)
+  }
+
   /** Targets that this node scrapes, sorted by URL. */
   active(): readonly TargetScrape[] {
     return Array.from(this.#active.values(), (member) => member.scrape).sort((a, b) =>

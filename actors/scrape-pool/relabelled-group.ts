@@ -65,6 +65,12 @@ export class RelabelledGroup {
     return this.#shared.map(({ item }) => item)
   }
 
+  /** In a hive: a target of any node. */
+  find(keyHash: number): Target | undefined {
+    const shared = this.#shared.find(({ item }) => item.keyHash === keyHash)
+    return shared && (shared.target ?? this.#targetAt(shared.index))
+  }
+
   *dropped(): Iterable<Labels> {
     for (const index of this.#dropped) yield discoveredLabels(this.#job.options, this.#group.targets[index]!, this.#group.labels)
   }

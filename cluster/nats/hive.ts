@@ -9,6 +9,7 @@ import { NatsLink } from './link.ts'
 import { openNatsLog } from './log.ts'
 import { NatsCounts } from './metrics.ts'
 import { hiveNames, type HiveNames } from './names.ts'
+import { ServerHealth } from './server-health.ts'
 import { serveRequests, type ServiceHandler } from './service.ts'
 import { Streams } from './streams.ts'
 import { natsTable } from './table.ts'
@@ -17,6 +18,8 @@ import { natsTable } from './table.ts'
 export interface HiveStreams {
   readonly log: SharedLog
   sent(shard: number): VersionedValue
+  /** Begins to poll the servers of the table and of the logs. */
+  watchServers(shards: () => number): ServerHealth
   /** Deletes the streams from NATS. */
   remove(): Promise<void>
 }
@@ -74,6 +77,14 @@ async function openStreams(link: NatsLink, names: HiveNames, counts: NatsCounts)
         subject: names.sentSubject(shard),
         config,
         isShared: true,
+      }),
+    watchServers: (shards) =>
+      new ServerHealth({
+        streams: () => [names.tableStream, ...Array.from({ length: shards() }, (_, shard) => names.logStream(shard))],
+        info: (stream) => streams.info(stream),
+        addresses: () => link.connection?.info?.connect_urls ?? [],
+        clock: link.options.clock,
+        logger: link.options.logger,
       }),
     async remove() {
       for (const subject of [names.logSubject('*'), names.sentSubject('*')])

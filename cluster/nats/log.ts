@@ -128,8 +128,8 @@ class NatsLog implements SharedLog {
     return (await this.#streams.state(this.#names.logStream(shard))) !== null
   }
 
-  leaderOf(shard: ShardId): Promise<string | null> {
-    return this.#streams.leaderOf(this.#names.logStream(shard))
+  leaderOf(shard: ShardId, waitsForSync = false): Promise<string | null> {
+    return this.#streams.leaderOf(this.#names.logStream(shard), waitsForSync)
   }
 
   stepDown(shard: ShardId): Promise<void> {

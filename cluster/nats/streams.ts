@@ -23,7 +23,7 @@ const bytesRequired = 10113
 
 const makeMsMax = 5000
 /** A server with a slow disk responds only between two syncs. */
-const stepDownMs = 10_000
+const slowServerMs = 10_000
 /** If the account demands a size limit and none is configured, each shard's log gets this share of its storage: 16 shards use half. */
 const logShare = 1 / 32
 const logBytes = 1 << 30
@@ -58,19 +58,31 @@ export class Streams {
     }
   }
 
+  /** Null if there is no such stream, or no response. Waits long enough for a server with a slow disk. */
+  info(name: string): Promise<StreamInfo | null> {
+    return this.#requestOnce<StreamInfo>(`STREAM.INFO.${name}`).catch(() => null)
+  }
+
+  async #requestOnce<T>(subject: string): Promise<T> {
+    // The client would keep the request, and send it after the outage
+    if (!this.#link.connected) throw new Error('there is no connection to NATS')
+    const message = await this.#link.connection!.request(`$JS.API.${subject}`, '', { timeout: slowServerMs })
+    const response = message.json<T & { error?: { description: string } }>()
+    if (response.error !== undefined) throw new Error(response.error.description)
+    return response
+  }
+
   /** Null if the leader does not respond, or is the stream's only server. */
-  async leaderOf(name: string): Promise<string | null> {
+  async leaderOf(name: string, waitsForSync: boolean): Promise<string | null> {
     if (!this.#link.connected || !this.#link.clustered) return null
-    const info = await this.#link.manager.streams.info(name).catch(() => null)
+    const info = await (waitsForSync ? this.info(name) : this.#link.manager.streams.info(name).catch(() => null))
     return info === null || info.config.num_replicas === 1 ? null : info.cluster?.leader || null
   }
 
   /** Does not retry, because a second request could reach the new leader. @throws PromhiveError UNAVAILABLE */
   async stepDown(name: string): Promise<void> {
     try {
-      const message = await this.#link.connection!.request(`$JS.API.STREAM.LEADER.STEPDOWN.${name}`, '', { timeout: stepDownMs })
-      const { error } = message.json<{ error?: { description: string } }>()
-      if (error !== undefined) throw new Error(error.description)
+      await this.#requestOnce(`STREAM.LEADER.STEPDOWN.${name}`)
     } catch (thrown) {
       throw unavailable(`change the leader of the stream ${name}`, thrown)
     }

@@ -55,7 +55,7 @@ export type Candidate = Readonly<{
   number: NodeId
   /** Null if it is assumed to have all items, as it does while all nodes have the same configuration. */
   inventory: Inventory | null
-  /** Jobs of which it may not know all targets. */
+  /** Jobs of which it may not know or reach all targets. */
   failingJobs: readonly string[]
 }>
 /** All that ownership depends on: the table's node for each slot, and the candidates in the order of their numbers. */

@@ -93,7 +93,11 @@ export function simulatedSharedLog(
     first: (shard) => ends.first(shard),
     refresh,
     isThere: (shard) => request(shard, 'ask for the log', ({ isMissing }) => !isMissing),
-    leaderOf: (shard) => wire.request(stream(shard), () => `s${serverOf(shard)}`, servers.syncMs[serverOf(shard)]),
+    async leaderOf(shard, waitsForSync = false) {
+      const syncMs = servers.syncMs[serverOf(shard)]!
+      if (waitsForSync) await wire.clock.sleep(syncMs)
+      return wire.request(stream(shard), () => `s${serverOf(shard)}`, waitsForSync ? 0 : syncMs)
+    },
     async stepDown(shard) {
       if (!servers.allowsStepDown) throw new PromhiveError('UNAVAILABLE', 'simulated: permissions violation', { shard })
       await request(shard, 'change the leader', (one) => one.stepDowns++)

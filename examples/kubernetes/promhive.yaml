@@ -3380,6 +3380,39 @@ data:
         expr: max by (server) (promhive_cluster_slow_nats_server{job="promhive"}) == 1
         labels:
           severity: warning
+      - alert: PromhiveNatsServerDegraded
+        annotations:
+          description: Check the disk and the log of {{ $labels.server }}. If its disk
+            was full, restart it.
+          summary: A NATS server is missing or behind, so the next failure may stop NATS.
+        expr: max by (server) (promhive_cluster_nats_server{job="promhive", state!="current"})
+          == 1
+        for: 5m
+        labels:
+          severity: warning
+      - alert: PromhiveNodeCannotScrape
+        annotations:
+          description: Check the routes, firewall, DNS and credential files of {{ $labels.member
+            }}.
+          summary: A node cannot reach its targets, so other nodes scrape them.
+        expr: max by (member) (promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"})
+          == 1
+        for: 5m
+        labels:
+          severity: warning
+      - alert: PromhiveSpoolFillingUp
+        annotations:
+          description: '{{ $labels.instance }} has room for {{ $value | humanize1024 }}B.
+            Bring NATS back.'
+          summary: The spool of a node will be full within a day. New samples are then
+            lost, and alerts miss them.
+        expr: (promhive_cluster_spool_room_bytes{job="promhive"} < 256 * 2^20 or promhive_cluster_spool_room_bytes{job="promhive"}
+          < -24 * 3600 * deriv(promhive_cluster_spool_room_bytes{job="promhive"}[15m]))
+          and promhive_cluster_records_kept{job="promhive"} > 0
+        for: 5m
+        keep_firing_for: 15m
+        labels:
+          severity: critical
       - alert: PromhiveRecordsSpooled
         annotations:
           description: '{{ $labels.namespace }}/{{ $labels.pod }} has spooled {{ $value

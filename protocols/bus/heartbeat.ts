@@ -43,6 +43,9 @@ export type LatencyReport = Readonly<{
   slow?: SlowPart | undefined
 }>
 
+/** See actors/scrape-pool/reach-check.ts. */
+export type ScrapeTrouble = 'failing' | 'handed-over'
+
 /** A heartbeat as this release uses it. */
 export type Heartbeat = ClockReading &
   Readonly<{
@@ -50,8 +53,9 @@ export type Heartbeat = ClockReading &
     checksum: string
     /** Says that the node can place targets without regard to their options. Releases up to 0.3 omit it. */
     placesByLabels?: true
-    /** Scrape jobs for which this node may not know all targets, because its service discovery is failing. */
+    /** Scrape jobs that this node leaves to others, because its service discovery is failing or it cannot reach their targets. */
     unseen?: readonly string[]
+    scrapes?: ScrapeTrouble
     /** In some heartbeats: the costs of this node's work, by slot. */
     costs?: WorkCosts
     /** The shards that this node believes it leads. */

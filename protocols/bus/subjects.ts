@@ -44,6 +44,9 @@ export type NamedChecksums = readonly (readonly [name: string, checksum: number]
 /** Checksums of what must be equal on all nodes: some flags, and the targets of each job. */
 export type SetupSummary = Readonly<{ node: NodeId; flags: NamedChecksums; jobs: NamedChecksums }>
 
+/** The key hashes of the targets that have responded, and whether the sender's own scrapes of other machines succeed. */
+export type ProbeResult = Readonly<{ reached: readonly number[]; isScraping: boolean }>
+
 /** A `node` is always the receiver. A comment ends with what happens if the message is lost. */
 export const subjects = {
   /** The next heartbeat replaces a lost one. */
@@ -71,6 +74,10 @@ export const subjects = {
   appends: (node: NodeId) => requestSubject<null, AppendReport>(`hive.appends.${node}`),
   /** Names a NATS server whose streams the sender moves. A node that misses it may move them again, and lacks the warning. */
   slowServer: topic<string>('hive.slow-server'),
+  /** Names the leader of all logs, which the sender moves to find out whether it is slow. A node that misses it may move them again. */
+  suspectedServer: topic<string>('hive.suspected-server'),
+  /** Takes the key hashes of targets, which the receiver then requests. The requester keeps its targets, and asks again. */
+  probeTargets: (node: NodeId) => requestSubject<readonly number[], ProbeResult>(`hive.probe.${node}`),
   /** Returns a timeline for each claim. The requester tries the next node, and finally runs the election itself. */
   pairElections: (node: NodeId) => requestSubject<readonly Claim[], Timeline[]>(`pairs.${node}`),
 

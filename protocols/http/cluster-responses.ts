@@ -12,6 +12,8 @@ export type ClusterNodeStatus = Readonly<{
   silentSeconds: number
   /** Set while others do the node's work, because this part of it is slow. */
   slow?: 'network' | 'disk' | undefined
+  /** Set while the node's scrapes fail; `handed-over` once others have reached its targets, and scrape them. */
+  scrapes?: 'failing' | 'handed-over' | undefined
   /** The number of shards whose queries the node answers, and of shards that it is copying. */
   shards: number
   copying: number
@@ -39,6 +41,9 @@ export type ReplicaStatus = Readonly<{
  * `from` is null if all earlier samples are lost.
  */
 export type GoneStatus = Readonly<{ records: number; shards: number; from: string | null; until: string }>
+export type NatsServerStatus = Readonly<{ name: string; state: 'current' | 'behind' | 'missing' }>
+/** Whether the hive would survive the loss of any one machine. `degraded`: it would, but NATS might not. `text` is a line for people. */
+export type MachineLoss = Readonly<{ survives: 'yes' | 'degraded' | 'no' | 'unknown'; text: string }>
 export type ClusterStatus = Readonly<{
   hive: string
   /** The node that answers. */
@@ -64,8 +69,22 @@ export type ClusterStatus = Readonly<{
   underWay: readonly string[]
   /** Slow parts, and what the operator must change so that results do not depend on the node. Missing before release 0.4. */
   warnings?: readonly string[]
+  /** The servers of replicated streams, so none with a single server. Missing before release 0.7, as is `machineLoss`. */
+  natsServers?: readonly NatsServerStatus[]
+  machineLoss?: MachineLoss
 }>
 
 /** The message of the tool and the web application for `natsFull`. */
 export const natsFullText = (reason: string): string =>
   `JetStream is full (${reason}): nodes spool new samples on their own disks. Check max_file of NATS, the limits of the account and --cluster.nats-log-size`
+
+const natsStateTexts = {
+  current: 'is up to date',
+  behind: 'is behind the others: check its disk and network',
+  missing: 'is missing: check its machine, and restart it if its disk was full',
+} as const
+
+export const natsServerText = ({ name, state }: NatsServerStatus): string => `The NATS server ${name} ${natsStateTexts[state]}`
+
+export const troubledNatsServers = ({ natsServers = [] }: Pick<ClusterStatus, 'natsServers'>): NatsServerStatus[] =>
+  natsServers.filter(({ state }) => state !== 'current')

@@ -150,7 +150,7 @@ export class Machine {
         trim: (shard, before) => this.exchange(() => log.trim(shard, before)),
         refresh: (shard) => this.exchange(() => log.refresh(shard)),
         isThere: (shard) => this.exchange(() => log.isThere(shard)),
-        leaderOf: (shard) => this.exchange(() => log.leaderOf(shard)),
+        leaderOf: (...lookup) => this.exchange(() => log.leaderOf(...lookup)),
         stepDown: (shard) => this.exchange(() => log.stepDown(shard)),
         expect: (shard, first) => log.expect(shard, first),
         restart: (shard, first) => this.exchange(() => log.restart(shard, first)),

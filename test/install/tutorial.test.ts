@@ -286,7 +286,9 @@ describe.skipIf(work === undefined)('the manual (skipped unless run by npm run t
     expect(secondDay).toEqual([])
     await ready(second)
     const status = () => second.shell('promhive cluster status')
-    await expect.poll(status, { timeout: 150_000, interval: 5_000 }).toMatch(/2 copies each: all is where it should be\n$/)
+    await expect
+      .poll(status, { timeout: 150_000, interval: 5_000 })
+      .toMatch(/2 copies each: all is where it should be\nSurvives the loss .*\n$/)
     await monitor.powerOff()
     // `web2` is in the same group of alerts, whose next notification would take five minutes
     await soon('the first node is down', async () =>

@@ -11,8 +11,8 @@ vi.setConfig({ testTimeout: 120_000 })
 const series = 12
 
 /** A hive in which a client of node b writes to all shards every two seconds, and reads what it has written. */
-async function hiveOf(names = ['a', 'b', 'c'], mistake = honest) {
-  const world = new HiveWorld(seededRng(1), { shards: 4, chunkRangeMs: 7_200_000, work: 'writes', mistake })
+async function hiveOf(names = ['a', 'b', 'c'], mistake = honest, shards = 4) {
+  const world = new HiveWorld(seededRng(1), { shards, chunkRangeMs: 7_200_000, work: 'writes', mistake })
   onTestFinished(() => world.end())
   calm(world)
   const { clock } = world
@@ -165,4 +165,33 @@ it.each([
   expect(stepDowns(world)).toEqual([0, 0, 0, 0])
   expect(world.node('b').member.warnings()).toHaveLength(warnings)
   expect(world.log.filter((line) => line.includes('Cannot move the streams'))).toHaveLength(warnings)
+})
+
+it.each([
+  { name: 'a slow leader hands over', syncMs: [1_200, 0, 0], moves: 1, named: ['s0'] },
+  { name: 'a leader whose appends time out hands over', syncMs: [4_000, 0, 0], moves: 1, named: ['s0'] },
+  { name: 'a leader below the limit stays', syncMs: [800, 0, 0], moves: 0, named: [] },
+  { name: 'leadership does not circle among slow servers', syncMs: [4_000, 4_000, 4_000], moves: 1, named: [] },
+  { name: 'a long election blames nobody', electionMs: 30_000, moves: 0, named: [] },
+])('with one shard, $name', async ({ syncMs = [], electionMs = 0, moves, named }) => {
+  const { world, serve } = await hiveOf(undefined, honest, 1)
+  await serve(10)
+  Object.assign(world.nats.servers.syncMs, syncMs)
+  world.nats.loseLeader(0, electionMs)
+  await serve(24)
+  expect(world.nats.stream(0).stepDowns).toBe(moves)
+
+  await serve(80)
+  expect(world.nats.stream(0).stepDowns).toBe(moves)
+  for (const { member } of world.nodes) expect(member.warnings()).toEqual(named.map((name) => expect.stringContaining(`${name} was slow`)))
+})
+
+it.each([1, 4])('with %i shards, a server that becomes slow after another has recovered hands over too', async (shards) => {
+  const { world, serve } = await hiveOf(undefined, honest, shards)
+  const before = await serve(10)
+  for (const server of [0, 1]) {
+    world.nats.servers.syncMs.fill(0)[server] = 4_000
+    await serve(60)
+    expectQuick(await serve(10), before)
+  }
 })

@@ -145,6 +145,31 @@ groups:
         annotations:
           summary: A NATS server was much slower than the others.
           description: 'Check the disk and the network of {{ $labels.server }}. The alert ends when it has not delayed writes for ten minutes.'
+      - alert: PromhiveNatsServerDegraded
+        expr: max by (server) (promhive_cluster_nats_server{job="promhive", state!="current"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A NATS server is missing or behind, so the next failure may stop NATS.
+          description: 'Check the disk and the log of {{ $labels.server }}. If its disk was full, restart it.'
+      - alert: PromhiveNodeCannotScrape
+        expr: max by (member) (promhive_cluster_node_scrapes_failing{job="promhive", state="handed-over"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A node cannot reach its targets, so other nodes scrape them.
+          description: 'Check the routes, firewall, DNS and credential files of {{ $labels.member }}.'
+      - alert: PromhiveSpoolFillingUp
+        expr: >-
+          (promhive_cluster_spool_room_bytes{job="promhive"} < 256 * 2^20
+          or promhive_cluster_spool_room_bytes{job="promhive"} < -24 * 3600 * deriv(promhive_cluster_spool_room_bytes{job="promhive"}[15m]))
+          and promhive_cluster_records_kept{job="promhive"} > 0
+        for: 5m
+        keep_firing_for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: The spool of a node will be full within a day. New samples are then lost, and alerts miss them.
+          description: '{{ $labels.instance }} has room for {{ $value | humanize1024 }}B. Bring NATS back.'
       - alert: PromhiveRecordsSpooled
         expr: promhive_cluster_records_kept{job="promhive"} > 0
         for: 10m

@@ -2,7 +2,7 @@
 import { Command } from 'commander'
 import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { natsFullText, type ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import { natsFullText, troubledNatsServers, type ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
 import { describeGone } from '../../replication/replicas/data-loss-logger.ts'
 import { largest } from '../../base/extremes.ts'
@@ -255,6 +255,7 @@ export function printStatus(status: ClusterStatus): string[] {
       .map(({ name }) => name)
       .join(', '),
   )
+  const settledText = troubledNatsServers(status).length > 0 ? 'all copies are in place, but NATS is degraded' : 'all is where it should be'
   const members = status.nodes.filter(({ state }) => state === 'member').length
   return [
     ...table.map((row) =>
@@ -264,7 +265,8 @@ export function printStatus(status: ClusterStatus): string[] {
         .trimEnd(),
     ),
     '',
-    `hive ${status.hive}, ${status.shards.length} shards with ${status.copies} copies each: ${status.settled ? 'all is where it should be' : status.underWay.join(', ')}`,
+    `hive ${status.hive}, ${status.shards.length} shards with ${status.copies} copies each: ${status.settled ? settledText : status.underWay.join(', ')}`,
+    ...(status.machineLoss === undefined ? [] : [status.machineLoss.text]),
     ...(members < status.copies ? [`There can be only ${members} of the ${status.copies} copies: the hive needs more nodes`] : []),
     ...status.nodes.flatMap(({ name, state, alive, disk }) =>
       state === 'member' && alive && disk?.hasRoom === false

@@ -95,3 +95,8 @@ export function withoutCredentials(text: string, replacement = ''): string {
 export function isLoopbackUrl(text: string): boolean {
   return /^\w+:\/\/(?:[^/?#]*@)?(?:localhost\.?|127(?:\.\d+){3}|0\.0\.0\.0|\[::1?\]|)(?::\d+)?(?:[/?#]|$)/i.test(text)
 }
+
+/** The host of a URL without its port, and `localhost` for all loopback addresses. */
+export function machineOf(url: string): string {
+  return isLoopbackUrl(url) ? 'localhost' : (URL.parse(url)?.hostname ?? url)
+}

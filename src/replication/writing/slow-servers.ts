@@ -4,6 +4,9 @@
 // A server is slow if all appends to the streams that it leads are slow, and those to all other streams are not. Leaders are looked up
 // before and after the appends that decide, so that the pause of an election is not blamed on its winner. A server with a slow disk does
 // not respond to these lookups, so they are also made in advance.
+//
+// If one server leads all streams, as with one shard, there is nothing to compare it with. Very slow streams are then moved as a trial,
+// and the server counts as slow if that helps. If it does not, the streams stay with their new leader, so leadership does not circle.
 import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
@@ -20,22 +23,31 @@ const lookupEveryMs = 60_000
 /** A stream is slow if its quickest append of a window takes `slowMs`, and `slowFactor` times as long as the quickest of all streams. */
 const slowMs = 250
 const slowFactor = 4
+/** The limit for a server that leads all streams. */
+const soleLeaderSlowMs = 1_000
+/** How long a trial that has not helped prevents the next one, unless appends become quick meanwhile. */
+const failedTrialMs = 3_600_000
+/** After a server was found slow, no other one loses its streams for this long. */
+const nextServerMs = 60_000
 /** After any node has asked for new leaders, no node does so for this long. */
 const pauseMs = windowMs
-/** How long a server counts as slow. Without streams, nothing shows that it has recovered. Meanwhile no other server loses its streams. */
+/** How long a server counts as slow. Without streams, nothing shows that it has recovered. */
 const rememberedMs = 600_000
 
-type Suspect = Readonly<{ server: string; shards: readonly ShardId[] }>
+type Suspect = Readonly<{ server: string; shards: readonly ShardId[]; isSoleLeader: boolean }>
+/** `isWitnessed`: this node's appends were slow too, so the cause was not the network of the node that began the trial. */
+type Trial = Readonly<{ server: string; atMs: number; isWitnessed: boolean }>
 
 export class SlowServers {
   readonly #deps: SlowServersDependencies
-  readonly #unsubscribe: () => void
+  readonly #endings: readonly (() => void)[]
   /** By shard: the quickest append of the current window. */
   readonly #quickestMs = new Map<ShardId, number>()
   /** By shard: the last server that has responded as its leader. */
   readonly #leaders = new Map<ShardId, string>()
   #lookedUpMs = -Infinity
   #suspect: Suspect | null = null
+  #trial: Trial | null = null
   #found = { server: '', atMs: -Infinity }
   /** Set from the first append of a window until it has been examined. */
   #timer: Timer | null = null
@@ -43,7 +55,10 @@ export class SlowServers {
 
   constructor(deps: SlowServersDependencies) {
     this.#deps = deps
-    this.#unsubscribe = subscribe(deps.bus, subjects.slowServer, (server) => this.#remember(server))
+    this.#endings = [
+      subscribe(deps.bus, subjects.slowServer, (server) => this.#remember(server)),
+      subscribe(deps.bus, subjects.suspectedServer, (server) => this.#noteTrial(server)),
+    ]
   }
 
   /** The name of the server that a node has recently found slow. */
@@ -61,41 +76,99 @@ export class SlowServers {
   stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()
-    this.#unsubscribe()
+    for (const end of this.#endings) end()
   }
 
   async #endWindow(): Promise<void> {
     const before = this.#suspect
     const suspect = (this.#suspect = await this.#findSuspect())
-    if (suspect !== null && suspect.server === before?.server && !this.#isStopped) await this.#relieve(suspect)
+    if (this.#isStopped) return
+
+    if (suspect !== null && suspect.server === before?.server)
+      await (suspect.isSoleLeader ? this.#tryMoving(suspect) : this.#relieve(suspect))
+    else if (this.#quickestMs.values().every((durationMs) => durationMs <= slowMs)) this.#endTrial()
     this.#quickestMs.clear()
     this.#timer = null
   }
 
   async #findSuspect(): Promise<Suspect | null> {
-    const limitMs = Math.max(slowMs, slowFactor * smallest([...this.#quickestMs.values()]))
+    const quickestMs = smallest([...this.#quickestMs.values()])
+    const areAllSlow = quickestMs > soleLeaderSlowMs
+    const limitMs = areAllSlow ? soleLeaderSlowMs : Math.max(slowMs, slowFactor * quickestMs)
     const all = [...this.#quickestMs.keys()]
     const slow = all.filter((shard) => this.#quickestMs.get(shard)! > limitMs)
-    if (slow.length > 0 || this.#deps.clock.monotonicMs() - this.#lookedUpMs > lookupEveryMs) await this.#lookUp(all)
+    const isDue = this.#deps.clock.monotonicMs() - this.#lookedUpMs > lookupEveryMs
+    if (slow.length > 0 || isDue || this.#trial !== null) await this.#lookUp(all)
+
+    // A node that has started beside a slow server has not learned its name in advance
     const leaders = this.#leaders
+    if (slow.length > 0 && !slow.some((shard) => leaders.has(shard))) await this.#lookUp(slow, true)
+
     const [server, ...others] = new Set(slow.flatMap((shard) => leaders.get(shard) ?? []))
     const shards = all.filter((shard) => leaders.get(shard) === server)
-    return server !== undefined && others.length === 0 && shards.every((shard) => slow.includes(shard)) ? { server, shards } : null
+    if (server === undefined || others.length > 0 || !shards.every((shard) => slow.includes(shard))) return null
+    return { server, shards, isSoleLeader: areAllSlow }
   }
 
-  async #lookUp(shards: readonly ShardId[]): Promise<void> {
+  /** Returns the leaders that have responded. */
+  async #lookUp(shards: readonly ShardId[], waitsForSync = false): Promise<(string | null)[]> {
     this.#lookedUpMs = this.#deps.clock.monotonicMs()
-    const servers = await Promise.all(shards.map((shard) => this.#deps.log.leaderOf(shard)))
+    const servers = await Promise.all(shards.map((shard) => this.#deps.log.leaderOf(shard, waitsForSync)))
     for (const [i, server] of servers.entries()) if (server !== null) this.#leaders.set(shards[i]!, server)
+    return servers
+  }
+
+  async #tryMoving({ server, shards }: Suspect): Promise<void> {
+    const last = this.#trial
+    const sinceMs = this.#deps.clock.monotonicMs() - (last?.atMs ?? -Infinity)
+    if (sinceMs < (last?.server === server ? pauseMs : failedTrialMs)) return
+
+    // Appends also time out if the leader is dead, or has been replaced by one that is just as slow
+    const leaders = await this.#lookUp(shards, true)
+    const led = shards.filter((_, i) => leaders[i] === server)
+    if (led.length === 0 || this.#trial !== last || this.#isStopped) return
+
+    this.#noteTrial(server)
+    this.#announce(subjects.suspectedServer, server)
+    await this.#move(server, led, last === null ? 'warn' : 'debug')
+  }
+
+  #noteTrial(server: string): void {
+    const isWitnessed = this.#suspect?.server === server || (this.#trial?.server === server && this.#trial.isWitnessed)
+    this.#trial = { server, atMs: this.#deps.clock.monotonicMs(), isWitnessed }
+  }
+
+  /** Appends are quick. If that has closely followed a change of the leader, the former leader was the cause. */
+  #endTrial(): void {
+    if (this.#trial === null) return
+    const { server, atMs, isWitnessed } = this.#trial
+    this.#trial = null
+    const hasMoved = this.#quickestMs.keys().every((shard) => this.#leaders.get(shard) !== server)
+    if (!isWitnessed || !hasMoved || this.#deps.clock.monotonicMs() - atMs > nextServerMs) return
+
+    this.#remember(server)
+    this.#announce(subjects.slowServer, server)
   }
 
   async #relieve({ server, shards }: Suspect): Promise<void> {
-    const { log, bus, clock, logger } = this.#deps
-    if ((this.server ?? server) !== server || clock.monotonicMs() - this.#found.atMs < pauseMs) return
+    if (this.#deps.clock.monotonicMs() - this.#found.atMs < (server === this.server ? pauseMs : nextServerMs)) return
     const level = this.server === null ? 'warn' : 'debug'
     this.#remember(server)
+    this.#announce(subjects.slowServer, server)
+    await this.#move(server, shards, level)
+  }
+
+  #announce(topic: typeof subjects.slowServer, server: string): void {
     try {
-      publish(bus, subjects.slowServer, server)
+      publish(this.#deps.bus, topic, server)
+    } catch (thrown) {
+      this.#deps.logger.debug({ server, err: messageOf(thrown) }, 'Cannot notify other nodes of a slow NATS server')
+    }
+  }
+
+  async #move(server: string, shards: readonly ShardId[], level: 'warn' | 'debug'): Promise<void> {
+    const { log, logger } = this.#deps
+    try {
       await Promise.all(shards.map((shard) => log.stepDown(shard)))
     } catch (thrown) {
       logger[level]({ server, err: messageOf(thrown) }, 'Cannot move the streams of a slow NATS server to others')

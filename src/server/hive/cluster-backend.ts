@@ -10,26 +10,38 @@ import { shardsWithoutRoom } from '../../../cluster/placement/plan-shards.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import type { ClusterNode, ClusterTable } from '../../../protocols/bus/cluster-table.ts'
 import type { SlowPart } from '../../../protocols/bus/heartbeat.ts'
-import type { ClusterNodeStatus, ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import {
+  natsServerText,
+  troubledNatsServers,
+  type ClusterNodeStatus,
+  type ClusterStatus,
+} from '../../../protocols/http/cluster-responses.ts'
 import { goneStatus } from '../../replication/replicas/data-loss-logger.ts'
 import { diskSpaceOf, plannedRows } from '../../../actors/membership/membership.ts'
 import type { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { lostMs } from '../../../actors/membership/timers.ts'
+import type { NatsHealth } from '../../../cluster/nats/server-health.ts'
+import { machineLoss } from './machine-loss.ts'
 
-/**
- * @param replicas asks all nodes for their replicas.
- * @param recordsSpooled the number of records that wait on this node for the NATS servers.
- * @param unsettled descriptions of what this node still has to do for its own replicas.
- * @param natsFull see ClusterStatus.
- */
+/** What the status shows beyond the membership. */
+export type StatusSources = Readonly<{
+  /** The number of records that wait on this node for the NATS servers. */
+  recordsSpooled: () => number
+  /** Descriptions of what this node still has to do for its own replicas. */
+  unsettled: () => readonly string[]
+  /** See ClusterStatus. */
+  natsFull: () => string | null
+  warnings: () => readonly string[]
+  natsHealth: NatsHealth
+  isInPods: boolean
+}>
+
+/** @param replicas asks all nodes for their replicas. */
 export function clusterBackend(
   hive: string,
   membership: NodeMembership,
   replicas: ClusterBackend['copies'],
-  recordsSpooled: () => number = () => 0,
-  unsettled: () => readonly string[] = () => [],
-  natsFull: () => string | null = () => null,
-  warnings: () => readonly string[] = () => [],
+  sources?: StatusSources,
 ): ClusterBackend {
   const find = (asked: string): ClusterNode => {
     const { nodes } = membership.table
@@ -39,12 +51,23 @@ export function clusterBackend(
     throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, { node: asked })
   }
   return {
-    status: () => ({
-      ...clusterStatus(hive, membership, unsettled()),
-      recordsKept: recordsSpooled(),
-      natsFull: natsFull(),
-      warnings: [...slowNodes(membership).map(slowNodeText), ...warnings()],
-    }),
+    status() {
+      const status = clusterStatus(hive, membership, sources?.unsettled() ?? [])
+      const natsServers = sources?.natsHealth.servers ?? []
+      return {
+        ...status,
+        recordsKept: sources?.recordsSpooled() ?? 0,
+        natsFull: sources?.natsFull() ?? null,
+        natsServers,
+        ...(sources && { machineLoss: machineLoss(status, sources.natsHealth.redundancy, sources.isInPods) }),
+        warnings: [
+          ...troubledNatsServers({ natsServers }).map(natsServerText),
+          ...slowNodes(membership).map(slowNodeText),
+          ...status.nodes.flatMap(({ name, scrapes }) => (scrapes === undefined ? [] : scrapeTexts[scrapes](name))),
+          ...(sources?.warnings() ?? []),
+        ],
+      }
+    },
     whyNotReady: () => membership.clocks.problem,
     copies: replicas,
     drain: async (...nodes) => membership.drain(...nodes.map((node) => find(node).number)),
@@ -78,6 +101,7 @@ function clusterStatus(
       number,
       alive: membership.isAlive(number),
       slow: membership.slowPartOf(number),
+      scrapes: membership.scrapeTroubleOf(number),
       silentSeconds: Math.round(membership.sinceHeartbeatMs(number) / 1000),
       shards: table.rows.filter(({ ready }) => ready.includes(number)).length,
       copying: table.rows.filter(({ learning }) => learning.includes(number)).length,
@@ -90,6 +114,12 @@ function clusterStatus(
     settled: underWay.length === 0,
     underWay,
   }
+}
+
+const scrapeTexts = {
+  failing: (name: string) => `The scrapes of ${name} fail, while those of other nodes succeed. Its targets may be down, so it keeps them`,
+  'handed-over': (name: string) =>
+    `The node ${name} cannot reach targets that other nodes reach: they scrape its failing jobs until it can`,
 }
 
 type SlowNode = Readonly<{ name: string; part: SlowPart }>
@@ -199,6 +229,14 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
     gauge('shards_with_gone_records', 'Shards that lack such records.', [[[], goneOf(table)?.shards ?? 0]]),
     gauge('table_revision', 'Revision of the table this node goes by.', [[[], table.revision]]),
     gauge('cut_off', 'Whether this node has no contact to the hive, or to its logs.', [[[], isApart ? 1 : 0]]),
+    gauge(
+      'node_scrapes_failing',
+      'Is 1 for each node whose scrapes fail while those of others succeed. In the state handed-over, others scrape its targets.',
+      members.flatMap((node) => {
+        const state = membership.scrapeTroubleOf(node.number)
+        return state === undefined ? [] : [[['member', node.name, 'state', state], 1]]
+      }),
+    ),
     gauge(
       'slow_node',
       'Is 1 for each node whose work others do, because its disk or network is slow.',

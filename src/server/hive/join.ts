@@ -14,6 +14,7 @@ import type { Random } from '../../ports/random.ts'
 import { parseNatsAddresses } from '../../../cluster/nats/address.ts'
 import { credentialsOfFile } from '../../../cluster/nats/credentials.ts'
 import { openNatsHive, type NatsHive } from '../../../cluster/nats/hive.ts'
+import type { NatsHealth } from '../../../cluster/nats/server-health.ts'
 import type { Bus, SharedLog, VersionedValue } from '../../../cluster/ports.ts'
 import { scopeOf } from '../../../protocols/bus/cluster-table.ts'
 import { isSealed } from '../../replication/replicas/sealed-blocks.ts'
@@ -51,6 +52,7 @@ export interface Hive {
   readonly membership: NodeMembership
   /** Why JetStream currently rejects writes for lack of storage; null if it does not. */
   natsFull(): string | null
+  readonly natsHealth: NatsHealth
   metrics(): MetricFamily[]
   close(): Promise<void>
 }
@@ -114,6 +116,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         .then(() => announcePresence(nats.bus, identity, () => addressOf(options, port, nats)))
     })
     logger.info({ hive: flags['cluster.hive'], node: number, nodes: table.nodes.length, shards: table.rows.length }, 'Member of a hive')
+    const natsHealth = streams.watchServers(() => membership.table.rows.length)
     return {
       name,
       bus: membership.bus,
@@ -122,8 +125,10 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       sent: (shard) => streams.sent(shard),
       membership,
       natsFull: () => nats.link.fullStorage.reason,
-      metrics: () => [...clusterMetrics(membership), ...nats.metrics()],
+      natsHealth,
+      metrics: () => [...clusterMetrics(membership), ...nats.metrics(), natsHealth.metric()],
       async close() {
+        natsHealth.stop()
         membership.stop()
         // The streams of a dissolved hive would count against the limits of NATS for ever.
         if (isSealed(disk, dataDirectory))

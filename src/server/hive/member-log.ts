@@ -9,7 +9,12 @@ import { newestSnapshotOffset } from '../../storage/shared/shard-files.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { MemberStorageDependencies } from './member-parts.ts'
 
-export type LocalRecords = Readonly<{ log: HiveLog; received: ReceivedRecords }>
+export type LocalRecords = Readonly<{
+  log: HiveLog
+  received: ReceivedRecords
+  /** How far the spool is below its limit. */
+  spoolRoomBytes: () => number
+}>
 
 /** The limit for records that wait on disk for the NATS servers. */
 const spoolBytesMax = 16 * 2 ** 30
@@ -47,5 +52,5 @@ export async function openMemberLog(
   const failed = results.find((result) => result.status === 'rejected')
   if (failed !== undefined)
     logger.warn({ err: String(failed.reason) }, 'The logs of the hive are unavailable: queries see the samples on this node')
-  return { log: hiveLog, received }
+  return { log: hiveLog, received, spoolRoomBytes: () => Math.max(0, spool.bytesMax - spool.bytes()) }
 }

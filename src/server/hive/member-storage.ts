@@ -330,6 +330,7 @@ export class MemberStorage implements HivePart {
         'Records that wait on this node’s disk because the NATS servers do not accept them.',
         this.recordsSpooled,
       ),
+      ...this.#spoolRoomMetric(),
       {
         name: 'promhive_cluster_slow_nats_server',
         help: 'Is 1 for a NATS server that was much slower than the others in the last ten minutes.',
@@ -337,6 +338,15 @@ export class MemberStorage implements HivePart {
         samples: server === null ? [] : [{ suffix: '', labels: ['server', server], value: 1 }],
       },
     ]
+  }
+
+  #spoolRoomMetric(): MetricFamily[] {
+    const { membership } = this.#deps
+    const disk = membership.diskOf(membership.number)
+    if (this.#records === null || disk === undefined) return []
+
+    const help = 'How much more this node can spool while NATS accepts no records, by the limit of the spool and the free disk space.'
+    return [singleMetric('gauge', 'promhive_cluster_spool_room_bytes', help, Math.min(this.#records.spoolRoomBytes(), disk.freeBytes))]
   }
 
   replicas(): readonly ReplicaStatus[] {

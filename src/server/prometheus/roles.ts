@@ -27,6 +27,7 @@ import type { RemoteRead } from '../../query/remote-read/reader.ts'
 import type { RemoteWrite } from '../../remote-write/manager.ts'
 import { assignJobs, discoveredTargets } from '../../../actors/scrape-pool/control.ts'
 import type { ScrapeManager } from '../../../actors/scrape-pool/manager.ts'
+import { ReachCheck } from '../../../actors/scrape-pool/reach-check.ts'
 import type { Loaded } from './configuration.ts'
 import {
   createDiscoveryPorts,
@@ -61,6 +62,7 @@ export class Roles {
   readonly #rules: RuleManager
   readonly ruleStore: DurableRuleStore
   readonly #scrapes: ScrapeManager
+  readonly #reach: ReachCheck | null
   readonly #scrapeDiscovery: DiscoveryManager
   readonly #notifyDiscovery: DiscoveryManager
   readonly #remoteWrite: Pick<RemoteWrite, 'apply' | 'stop'>
@@ -119,11 +121,13 @@ export class Roles {
     this.#scrapeDiscovery = new DiscoveryManager('scrape', discovery, 5_000, (job, groups) =>
       control.notify(discoveredTargets, { job, groups }),
     )
+    this.#reach = hive && new ReachCheck({ scrapes: this.#scrapes, membership: hive.membership, bus: hive.bus, clock, logger })
     hive?.membership.offerWork?.({
       targets: () => this.#scrapes.workItems(),
       groups: () => this.#rules.workItems(),
       costs: () => ({ groups: this.#rules.costs(), targets: this.#scrapes.costs() }),
-      failingJobs: () => this.#scrapeDiscovery.unseen(),
+      failingJobs: () => [...this.#scrapeDiscovery.unseen(), ...(this.#reach?.jobs ?? [])],
+      scrapeTrouble: () => this.#reach?.trouble,
     })
     this.#notifyDiscovery = new DiscoveryManager('notify', discovery, 5_000, (entry, groups) =>
       control.notify(discoveredAlertmanagers, { entry, groups }),
@@ -222,6 +226,7 @@ export class Roles {
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#membership?.endWork?.()
+    this.#reach?.stop()
     this.#scrapeDiscovery.stop()
     this.#notifyDiscovery.stop()
     this.ruleStore.endWork()

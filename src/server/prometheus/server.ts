@@ -555,15 +555,14 @@ export class Server {
       cluster:
         member === null
           ? null
-          : clusterBackend(
-              this.#settings.flags['cluster.hive'],
-              member.hive.membership,
-              () => request(channels.shardReplicas, null),
-              () => member.storage.recordsSpooled,
-              () => member.storage.unsettled(),
-              () => member.hive.natsFull(),
-              () => [...member.storage.warnings(), ...(this.#setupWarnings?.list ?? [])],
-            ),
+          : clusterBackend(this.#settings.flags['cluster.hive'], member.hive.membership, () => request(channels.shardReplicas, null), {
+              recordsSpooled: () => member.storage.recordsSpooled,
+              unsettled: () => member.storage.unsettled(),
+              natsFull: () => member.hive.natsFull(),
+              warnings: () => [...member.storage.warnings(), ...(this.#setupWarnings?.list ?? [])],
+              natsHealth: member.hive.natsHealth,
+              isInPods: process.env['KUBERNETES_SERVICE_HOST'] !== undefined,
+            }),
       alertmanager: this.#shownAlertmanager(),
       ownAlertmanagerConfig: () => this.#deps.alertmanager?.running() ?? null,
       alertmanagerConnections: () => opened(this.#opened).roles.alertmanagerConnections(),

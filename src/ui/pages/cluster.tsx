@@ -1,7 +1,7 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are behind the log.
 import { Hexagon } from 'lucide'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
-import { natsFullText, type ClusterStatus, type ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
+import { natsFullText, troubledNatsServers, type ClusterStatus, type ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { Empty } from '../design/empty.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
@@ -36,7 +36,10 @@ export default function ClusterPage() {
   const shards = shardHealth(status, replicas)
   const count = (state: string): number => shards.filter((shard) => shard.state === state).length
   const [lost, short, damaged, healthy] = [count('unavailable'), count('short'), count('damaged'), count('healthy')]
-  const isDegraded = down.length > 0 || healthy < shards.length || members.some(({ slow }) => slow !== undefined)
+  const { natsServers = [], machineLoss } = status
+  const natsTroubled = troubledNatsServers(status).length
+  const isRelieved = members.some(({ slow, scrapes }) => slow !== undefined || scrapes === 'handed-over')
+  const isDegraded = down.length > 0 || healthy < shards.length || natsTroubled > 0 || isRelieved
   const liveReplicas = replicas.filter(({ node }) => members.some(({ number, alive }) => number === node && alive))
   return (
     <>
@@ -64,6 +67,7 @@ export default function ClusterPage() {
       {status.warnings?.map((text) => (
         <Notice key={text}>Warning: {sentence(text)}</Notice>
       ))}
+      {machineLoss && <Notice kind={machineLoss.survives === 'no' ? 'warning' : 'info'}>{sentence(machineLoss.text)}</Notice>}
       <KeyFigures>
         <KeyFigure name="Nodes up" value={members.length - down.length} suffix={`of ${members.length}`}>
           <ShareBar
@@ -82,6 +86,16 @@ export default function ClusterPage() {
             ]}
           />
         </KeyFigure>
+        {natsServers.length > 0 && !status.cutOff && (
+          <KeyFigure name="NATS servers in sync" value={natsServers.length - natsTroubled} suffix={`of ${natsServers.length}`}>
+            <ShareBar
+              shares={[
+                ['good', natsServers.length - natsTroubled],
+                ['bad', natsTroubled],
+              ]}
+            />
+          </KeyFigure>
+        )}
         <KeyFigure name="Replication factor" value={status.copies} />
         <KeyFigure name="Largest lag" value={lagText(liveReplicas)} />
         {status.shardsWanted > shards.length && (

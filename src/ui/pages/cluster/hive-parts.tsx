@@ -19,13 +19,14 @@ export const Nodes = ({ status, replicas }: Props) => (
     <ul class={styles.nodes}>
       {status.nodes.map((node) => {
         const { name, number, state, zone, address, shards, copying, workPercent, disk } = node
-        const kind = hasLeft(node) ? 'off' : isDown(node) ? 'bad' : state === 'draining' ? 'waiting' : 'good'
+        const fault = node.scrapes === 'handed-over' ? 'cannot scrape' : node.slow && 'slow'
+        const kind = hasLeft(node) ? 'off' : isDown(node) ? 'bad' : state === 'draining' || fault ? 'waiting' : 'good'
         return (
           <li key={number} data-state={kind}>
             <div>
               <b class="name">{name}</b>
               <State of={kind} isBadge>
-                {isDown(node) ? `down for ${roughly(node.silentSeconds * 1000)}` : state === 'member' ? 'up' : state}
+                {isDown(node) ? `down for ${roughly(node.silentSeconds * 1000)}` : state === 'member' ? (fault ?? 'up') : state}
               </State>
             </div>
             <p class="quiet small name">{[address, zone && `zone ${zone}`].filter(Boolean).join(', ')}</p>

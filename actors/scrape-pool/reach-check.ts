@@ -1,0 +1,159 @@
+// Hands the targets of a node that cannot reach them to the other nodes of its hive. Failed scrapes alone cannot tell that from a real
+// outage, so the node asks another one to request some of the targets. Scrapes never wait for this, and record `up` 0 meanwhile.
+//
+// The node gives up its failing jobs in the same way as jobs that it cannot discover (cluster/placement/work-owner.ts). That needs no
+// majority, and the node keeps them if no other one can take them.
+import { sendRequest, serve } from '../../cluster/messaging.ts'
+import { targetItem } from '../../cluster/placement/work-owner.ts'
+import type { Bus } from '../../cluster/ports.ts'
+import type { ScrapeTrouble } from '../../protocols/bus/heartbeat.ts'
+import { subjects, type ProbeResult } from '../../protocols/bus/subjects.ts'
+import { currentNodes, otherNodes } from '../../protocols/http/node-states.ts'
+import { Cancel } from '../../src/base/cancel.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import { every, type Clock } from '../../src/ports/clock.ts'
+import { probeTimeoutMsMax } from '../../src/scrape/probe.ts'
+import type { Membership } from '../membership/membership.ts'
+import { replyMs } from '../membership/timers.ts'
+import { summarizeScrapes, type ScrapeSummary } from './failed-scrapes.ts'
+import type { ScrapeManager } from './manager.ts'
+
+export type ReachCheckDependencies = Readonly<{
+  scrapes: Pick<ScrapeManager, 'lastScrapes' | 'probe'>
+  membership: Pick<Membership, 'number' | 'table' | 'isAlive' | 'isPartitioned'>
+  bus: Bus
+  clock: Clock
+  logger: Logger
+}>
+
+type HandOver = {
+  readonly jobs: Set<string>
+  /** The key hashes of targets that only another node has reached. */
+  readonly targets: readonly number[]
+  /** When another node last reached one of them. */
+  confirmedMs: number
+  /** The number of successive checks in which this node has reached one. */
+  successes: number
+}
+
+const checkEveryMs = 5_000
+/** Limits the additional requests to targets that are really failing. */
+const probeEveryMs = 15_000
+const probesMax = 3
+const successesToReturn = 3
+/** If no node reaches the probed targets for this long, they may be gone, and the node tries its jobs again. */
+const unconfirmedMs = 300_000
+
+export class ReachCheck {
+  readonly #deps: ReachCheckDependencies
+  readonly #endings: readonly (() => void)[]
+  readonly #stopped = new Cancel()
+  #handOver: HandOver | null = null
+  #isFailing = false
+  #isProbing = false
+  #probedMs = -Infinity
+  #rounds = 0
+
+  constructor(deps: ReachCheckDependencies) {
+    this.#deps = deps
+    this.#endings = [
+      every(deps.clock, checkEveryMs, () => void this.#check()),
+      serve(deps.bus, subjects.probeTargets(deps.membership.number), async (targets) => ({
+        reached: await this.#reached(targets.slice(0, probesMax)),
+        isScraping: this.#summary().outcome === 'some-succeed',
+      })),
+    ]
+  }
+
+  /** The jobs that other nodes should scrape. */
+  get jobs(): Iterable<string> {
+    return this.#handOver?.jobs ?? []
+  }
+
+  get trouble(): ScrapeTrouble | undefined {
+    if (this.#handOver !== null) return 'handed-over'
+    return this.#isFailing ? 'failing' : undefined
+  }
+
+  stop(): void {
+    this.#stopped.cancel()
+    for (const end of this.#endings) end()
+  }
+
+  async #check(): Promise<void> {
+    const summary = this.#summary()
+    this.#isFailing &&= summary.outcome === 'all-fail'
+    for (const { job } of summary.suspicious) this.#handOver?.jobs.add(job)
+
+    const nowMs = this.#deps.clock.monotonicMs()
+    if (this.#isProbing || nowMs - this.#probedMs < probeEveryMs) return
+    if (this.#handOver === null && summary.suspicious.length === 0) return
+
+    this.#isProbing = true
+    this.#probedMs = nowMs
+    await (this.#handOver === null ? this.#examine(summary) : this.#tryReturning(this.#handOver))
+    this.#rounds++
+    this.#isProbing = false
+  }
+
+  async #examine({ suspicious, outcome }: ScrapeSummary): Promise<void> {
+    // Each peer gets each part of the targets in turn
+    const parts = Math.ceil(suspicious.length / probesMax)
+    const part = Math.floor(this.#rounds / Math.max(1, this.#peers.length)) % parts
+    const sample = suspicious.filter((_, i) => i % parts === part)
+    const { reached, isScraping } = await this.#askPeer(sample.map(({ job, target }) => targetItem(job, target).keyHash))
+    this.#isFailing = outcome === 'all-fail' && isScraping
+    if (reached.length === 0) return
+
+    // A target may have recovered since its scrape, or have failed since the peer's request
+    if ((await this.#reached(reached)).length > 0) return
+    const { reached: targets } = await this.#askPeer(reached)
+    if (targets.length === 0) return
+
+    const jobs = new Set([...suspicious, ...this.#summary().suspicious].map(({ job }) => job))
+    this.#handOver = { jobs, targets, confirmedMs: this.#deps.clock.monotonicMs(), successes: 0 }
+    this.#deps.logger.warn({ jobs: [...jobs] }, 'This node cannot reach targets that another node reaches, and offers the others its jobs')
+  }
+
+  async #tryReturning(handOver: HandOver): Promise<void> {
+    const { clock, logger } = this.#deps
+    const isReached = (await this.#reached(handOver.targets)).length > 0
+    handOver.successes = isReached ? handOver.successes + 1 : 0
+    if (!isReached && (await this.#askPeer(handOver.targets)).reached.length > 0) handOver.confirmedMs = clock.monotonicMs()
+
+    // Without NATS, no peer can confirm anything, and the jobs could not be handed over again
+    if (this.#deps.membership.isPartitioned) handOver.confirmedMs = clock.monotonicMs()
+    if (handOver.successes < successesToReturn && clock.monotonicMs() - handOver.confirmedMs < unconfirmedMs) return
+
+    this.#handOver = null
+    logger.info({}, 'This node scrapes its share of all jobs again')
+  }
+
+  #summary(): ScrapeSummary {
+    const { scrapes, membership, clock } = this.#deps
+    return summarizeScrapes(scrapes.lastScrapes(), currentNodes(membership.table), clock.nowMs())
+  }
+
+  async #reached(targets: readonly number[]): Promise<number[]> {
+    const results = await Promise.all(targets.map((keyHash) => this.#deps.scrapes.probe(keyHash, this.#stopped)))
+    return targets.filter((_, i) => results[i])
+  }
+
+  get #peers(): NodeId[] {
+    const { membership } = this.#deps
+    return otherNodes(membership.table, membership.number)
+      .map(({ number }) => number)
+      .filter((node) => membership.isAlive(node))
+  }
+
+  /** Asks the peer of this round. One that does not respond, such as that of an older release, has reached nothing. */
+  async #askPeer(targets: readonly number[]): Promise<ProbeResult> {
+    const nothing = { reached: [], isScraping: false }
+    const peers = this.#peers
+    if (peers.length === 0 || this.#stopped.aborted) return nothing
+
+    const subject = subjects.probeTargets(peers[this.#rounds % peers.length]!)
+    return sendRequest(this.#deps.bus, subject, targets, probeTimeoutMsMax + replyMs).catch(() => nothing)
+  }
+}

@@ -1,0 +1,129 @@
+// Finds NATS servers that are missing or behind. The hive works as usual while a majority of each stream's servers does, so nothing else
+// shows that the next failure would stop it. The leaders of the streams report on their followers, which needs no system account.
+import type { PeerInfo, StreamInfo } from '@nats-io/jetstream'
+import { natsServerText, type NatsServerStatus } from '../../protocols/http/cluster-responses.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { MetricFamily } from '../../src/base/metrics.ts'
+import { compareText } from '../../src/model/labels.ts'
+import { splitHostPort } from '../../src/model/net/address.ts'
+import { every, type Clock } from '../../src/ports/clock.ts'
+
+export type ServerHealthDependencies = Readonly<{
+  /** The names of the streams that the hive needs. */
+  streams: () => readonly string[]
+  /** Null without a response. */
+  info: (stream: string) => Promise<StreamInfo | null>
+  /** The addresses that the cluster announces to its clients. */
+  addresses: () => readonly string[]
+  clock: Clock
+  logger: Logger
+}>
+
+/** Whether NATS would work without any one machine, or else why not. */
+export type NatsRedundancy = 'redundant' | 'unknown' | 'too-few-replicas' | 'server-lost' | 'shared-machine'
+export type NatsHealth = Readonly<{ servers: readonly NatsServerStatus[]; redundancy: NatsRedundancy }>
+
+/** The last response of a stream's leader. */
+type StreamView = Readonly<{ info: StreamInfo; servers: readonly NatsServerStatus[]; isOutdated: boolean }>
+
+const pollEveryMs = 10_000
+/** Streams with a problem are always polled. The others take turns. */
+const streamsPerPoll = 17
+/** Followers respond to their leader every second. NATS may need minutes to call a server offline whose machine has died. */
+const missingAfterNs = 15e9
+const worstFirst = ['missing', 'behind', 'current'] as const
+
+export class ServerHealth {
+  readonly stop: () => void
+  readonly #deps: ServerHealthDependencies
+  readonly #views = new Map<string, StreamView>()
+  #polls = 0
+  #isPolling = false
+
+  constructor(deps: ServerHealthDependencies) {
+    this.#deps = deps
+    this.stop = every(deps.clock, pollEveryMs, () => void this.#poll())
+    void this.#poll()
+  }
+
+  /** The worst state of each server in any stream. While no stream has a leader, the last known states. */
+  get servers(): NatsServerStatus[] {
+    const views = [...this.#views.values()]
+    const recent = views.filter(({ isOutdated }) => !isOutdated)
+    const all = (recent.length > 0 ? recent : views).flatMap(({ servers }) => servers)
+    all.sort((a, b) => compareText(a.name, b.name) || worstFirst.indexOf(a.state) - worstFirst.indexOf(b.state))
+    return all.filter(({ name }, i) => name !== all[i - 1]?.name)
+  }
+
+  get redundancy(): NatsRedundancy {
+    const views = [...this.#views.values()]
+    if (this.#deps.streams().some((name) => this.#views.get(name)?.isOutdated !== false)) return 'unknown'
+    if (views.some(({ info }) => info.config.num_replicas < 3)) return 'too-few-replicas'
+    if (views.some((view) => spareServers(view) < 1)) return 'server-lost'
+
+    const byHost = Map.groupBy(new Set(this.#deps.addresses()), (address) => splitHostPort(address).host)
+    const exceedsSpares = ({ length }: readonly string[]): boolean => views.some((view) => length > spareServers(view))
+    return byHost.values().some(exceedsSpares) ? 'shared-machine' : 'redundant'
+  }
+
+  metric(): MetricFamily {
+    return {
+      name: 'promhive_cluster_nats_server',
+      help: 'Is 1 for the state of each NATS server that stores replicated streams of the hive: current, behind or missing.',
+      kind: 'gauge',
+      samples: this.servers.map(({ name, state }) => ({ suffix: '', labels: ['server', name, 'state', state], value: 1 })),
+    }
+  }
+
+  async #poll(): Promise<void> {
+    if (this.#isPolling) return
+    const before = this.servers
+    const streams = this.#deps.streams()
+    const turn = this.#polls++ % Math.ceil(streams.length / streamsPerPoll)
+    const due = streams.filter((name, i) => Math.floor(i / streamsPerPoll) === turn || !isHealthy(this.#views.get(name)))
+
+    this.#isPolling = true
+    await Promise.all(due.map((name) => this.#update(name)))
+    this.#isPolling = false
+
+    for (const server of this.servers) {
+      if (server.state === (before.find(({ name }) => name === server.name)?.state ?? 'current')) continue
+      this.#deps.logger[server.state === 'current' ? 'info' : 'warn']({}, natsServerText(server))
+    }
+  }
+
+  async #update(stream: string): Promise<void> {
+    const info = await this.#deps.info(stream)
+    const before = this.#views.get(stream)
+    const leader = info?.cluster?.leader
+
+    if (info?.config.num_replicas === 1) {
+      this.#views.set(stream, { info, servers: [], isOutdated: false })
+    } else if (info !== null && leader) {
+      const followers = followersOf(info).map((peer) => ({ name: peer.name, state: stateOf(peer, info, before?.info) }))
+      this.#views.set(stream, { info, servers: [{ name: leader, state: 'current' }, ...followers], isOutdated: false })
+    } else if (before !== undefined) {
+      this.#views.set(stream, { ...before, isOutdated: true })
+    }
+  }
+}
+
+const followersOf = (info: StreamInfo): readonly PeerInfo[] => info.cluster?.replicas ?? []
+const isCurrent = ({ state }: NatsServerStatus): boolean => state === 'current'
+const isHealthy = (view: StreamView | undefined): boolean => view?.isOutdated === false && view.servers.every(isCurrent)
+
+/** How many more servers a stream can lose. */
+function spareServers({ info, servers }: StreamView): number {
+  return servers.filter(isCurrent).length - (Math.floor(info.config.num_replicas / 2) + 1)
+}
+
+function stateOf(peer: PeerInfo, info: StreamInfo, before: StreamInfo | undefined): NatsServerStatus['state'] {
+  if (peer.offline || peer.active > missingAfterNs) return 'missing'
+  if (peer.current || before === undefined || followersOf(before).some(({ name, current }) => name === peer.name && current))
+    return 'current'
+  // This leader has never heard from it
+  if (peer.active === 0) return 'missing'
+
+  // Under load, a follower always lacks the newest records. It is behind if it also lacks some from before the last poll
+  return peer.lag > info.state.last_seq - before.state.last_seq ? 'behind' : 'current'
+}

@@ -1,0 +1,29 @@
+// Requests a target as a scrape would, only to see whether it responds. Nothing is stored.
+import type { Cancellation } from '../base/cancel.ts'
+import { PromhiveError } from '../base/errors.ts'
+import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
+import { requestHeaders } from './request-headers.ts'
+import type { Target } from './target.ts'
+
+/** A longer response is not read to its end. Error pages are shorter. */
+const bodyBytesMax = 256 << 10
+export const probeTimeoutMsMax = 10_000
+
+/** Never rejects. */
+export async function probeTarget(target: Target, job: JobDependencies, deps: ScrapeDependencies, signal: Cancellation): Promise<boolean> {
+  try {
+    const { status } = await job.client.request({
+      method: 'GET',
+      url: target.url,
+      headers: requestHeaders(job.options, target, deps),
+      timeoutMs: Math.min(target.timeoutMs, probeTimeoutMsMax),
+      bodyBytesMax,
+      compression: job.options.enableCompression,
+      unixSocket: target.unixSocket === '' ? undefined : target.unixSocket,
+      signal,
+    })
+    return status === 200
+  } catch (thrown) {
+    return thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE'
+  }
+}

@@ -1,0 +1,48 @@
+// Says whether a hive, as it is now, would survive the loss of any one machine. Machines are told apart by the hosts in their addresses.
+import type { NatsRedundancy } from '../../../cluster/nats/server-health.ts'
+import type { ClusterNodeStatus, ClusterStatus, MachineLoss } from '../../../protocols/http/cluster-responses.ts'
+import { currentNodes } from '../../../protocols/http/node-states.ts'
+import { machineOf } from '../../model/net/url.ts'
+
+type HiveState = Pick<ClusterStatus, 'nodes' | 'shards' | 'cutOff'>
+
+const answers = { yes: 'yes', degraded: 'only in part', no: 'no', unknown: 'cannot tell' } as const
+const natsWeaknesses = {
+  'too-few-replicas': 'its streams are on fewer than three servers',
+  'server-lost': 'it has no server to spare',
+  'shared-machine': 'its servers share a machine',
+} as const
+
+/** @param isInPods whether addresses belong to pods, so that only zones tell machines apart. */
+export function machineLoss(hive: HiveState, nats: NatsRedundancy, isInPods: boolean): MachineLoss {
+  if (hive.cutOff) return verdict('unknown', 'This node has no contact to NATS')
+
+  const weakness = weaknessOf(hive, ({ address }) => machineOf(address))
+  if (weakness !== null) return verdict('no', weakness)
+  if (isInPods && weaknessOf(hive, ({ zone }) => zone) !== null) return verdict('unknown', 'Pods of one zone may share a machine')
+
+  if (nats === 'unknown') return verdict('unknown', 'NATS has not reported on all streams')
+  if (nats !== 'redundant') return verdict('degraded', `Scrapes and alerts would continue, but NATS could stop: ${natsWeaknesses[nats]}`)
+  return isInPods ? verdict('unknown', 'The nodes would, but the pods of NATS may share a machine') : verdict('yes')
+}
+
+function verdict(survives: MachineLoss['survives'], why = ''): MachineLoss {
+  return { survives, text: `Survives the loss of any one machine: ${answers[survives]}${why && `. ${why}`}` }
+}
+
+/** Describes what the nodes would lack without one of their machines; null if nothing. */
+function weaknessOf(hive: HiveState, placeOf: (node: ClusterNodeStatus) => string): string | null {
+  const live = currentNodes(hive).filter(({ alive }) => alive)
+  const missingShards = (nodes: readonly ClusterNodeStatus[]): number =>
+    hive.shards.filter(({ ready }) => !nodes.some(({ name }) => ready.includes(name))).length
+  if (missingShards(live) > 0) return 'Some shards are unavailable already'
+
+  for (const lost of Map.groupBy(live, placeOf).values()) {
+    const rest = live.filter((node) => !lost.includes(node))
+    const names = lost.map(({ name }) => name).join(' and ')
+    if (rest.length === 0) return lost.length === 1 ? `Only ${names} is running` : 'All running nodes are on one machine'
+    if (missingShards(rest) > 0) return `Without ${names}, ${missingShards(rest)} of ${hive.shards.length} shards would be unavailable`
+    if (rest.every(({ scrapes }) => scrapes === 'handed-over')) return `Without ${names}, no node would reach the targets`
+  }
+  return null
+}
