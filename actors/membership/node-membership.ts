@@ -375,8 +375,8 @@ export class NodeMembership implements Membership {
   }
 
   /** Marks nodes to leave once others have their shards and work. Throws NOT_FOUND, or BAD_REQUEST if no member would remain. */
-  async drain(...nodes: NodeId[]): Promise<void> {
-    await this.#localTable.change((table) => withDraining(table, nodes), changeDeadlineMs)
+  async drain(nodes: NodeId | readonly NodeId[]): Promise<void> {
+    await this.#localTable.change((table) => withDraining(table, [nodes].flat()), changeDeadlineMs)
   }
 
   /** Hands this node's shards and work over to others. Resolves when it has left the hive, or is the last member. */

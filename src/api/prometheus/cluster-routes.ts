@@ -14,7 +14,7 @@ export interface ClusterBackend {
   /** The progress of each replica of each shard. */
   copies(): Promise<readonly ReplicaStatus[]>
   /** Moves all data and work of these nodes to others. If one of them cannot be drained, none is. */
-  drain(...nodes: string[]): Promise<void>
+  drain(nodes: readonly string[]): Promise<void>
   /** Uses a node again that is drained or being drained. */
   restore(node: string): Promise<void>
   /** Distributes the work as evenly as possible over the nodes. */
@@ -46,7 +46,7 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       needsReady: false,
       handler: () => success(cluster.status()),
     },
-    order('drain', (form) => cluster.drain(form.first('node'), ...form.all('node').slice(1))),
+    order('drain', (form) => cluster.drain(form.all('node').length > 0 ? form.all('node') : [''])),
     order('restore', (form) => cluster.restore(form.first('node'))),
     order('rebalance', () => cluster.rebalance()),
     order('reshard', (form) => cluster.reshard(Number(form.first('shards')))),

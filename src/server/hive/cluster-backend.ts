@@ -70,7 +70,7 @@ export function clusterBackend(
     },
     whyNotReady: () => membership.clocks.problem,
     copies: replicas,
-    drain: async (...nodes) => membership.drain(...nodes.map((node) => find(node).number)),
+    drain: async (nodes) => membership.drain(nodes.map((node) => find(node).number)),
     restore: async (node) => membership.restore(find(node).number),
     rebalance: () => membership.rebalance(),
     reshard: (shards) => membership.reshard(shards),
