@@ -123,7 +123,7 @@ export type SelectQuery = SelectHints &
     startMs: number
     endMs: number
     /** Called with the amount of work while labels are searched, which may take long. It throws if the result is not needed any more. */
-    tick?: (work: number) => void
+    tick?: (work: number, mayPause: boolean) => void
     /** Called with the size of the copies of labels that the set keeps, also while it is read. It throws if there is no room for them. */
     reserve?: (bytes: number) => void
   }>

@@ -121,18 +121,21 @@ export class Budget {
     const { samplesReadMax = 0 } = this.#options
     if (samplesReadMax > 0 && count > samplesReadMax) throw overCost('read too many samples')
   }
-  /** To be called in every long loop, with about the number of samples read since the last call. */
-  tick(work: number): void {
+  /**
+   * To be called in every long loop, with about the number of samples read since the last call.
+   * If it may pause, records and other queries can run within this call.
+   */
+  tick(work: number, mayPause = true): void {
     this.#work += work
-    if (this.#work >= workBetweenPolls) this.poll()
+    if (this.#work >= workBetweenPolls) this.poll(mayPause)
   }
-  poll(): void {
+  poll(mayPause = true): void {
     this.#work = 0
     const { isCanceled, deadlineMs, nowMs, pause } = this.#options
     if (isCanceled !== undefined && isCanceled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
     if (deadlineMs !== undefined && nowMs !== undefined && nowMs() >= deadlineMs)
       throw new PromhiveError('QUERY_TIMEOUT', 'query timed out in expression evaluation')
-    if (pause !== undefined && pause()) this.#pauses = true
+    if (mayPause && pause !== undefined && pause()) this.#pauses = true
   }
   /** Makes the next `takePause` return true. */
   pauseSoon(): void {

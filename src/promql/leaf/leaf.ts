@@ -128,7 +128,7 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   // Both of these make a sample depend on earlier ones, which may lie between the windows
   const windows = isClassic || leaf.statsOnly ? null : separateWindows(leaf)
   const from = isClassic ? withNativeAsClassic(source, budget) : source
-  const tick = (work: number): void => budget.tick(work)
+  const tick = (work: number, mayPause: boolean): void => budget.tick(work, mayPause)
   let setBytes = 0
   const reserve = (bytes: number): void => {
     budget.reserve(bytes)

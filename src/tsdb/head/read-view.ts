@@ -4,7 +4,7 @@
 // Samples that arrive in order are newer than all others of their series, so a copy of the newest times is enough to hide them.
 // Late samples are not hidden, as in Prometheus. Neither are samples that arrived after the first pause and are in a block already; this is
 // rare, because a window is cut only when half its length has passed since. When data is removed or moved, the query selects its series
-// again, and keeps their numbers and labels.
+// again, and keeps their numbers and labels. A selection that is itself paused at that time starts over (../query/pausing-selection.ts).
 import { assert } from '../../base/assert.ts'
 import { peakReserver, type ReservePeak } from '../../base/query-memory/peak.ts'
 import { freeColumn } from '../../base/short-lived-columns.ts'
@@ -70,10 +70,13 @@ export class ReadViews {
 export class ReadView {
   /** By series, the newest time when the view was frozen; null until then. */
   caps: Float64Array | null = null
+  /** Grows whenever data that the query may be reading is removed or moved. */
+  removals = 0
   readonly #freeze: () => Float64Array
   readonly #closed: (caps: Float64Array | null) => void
   readonly #hidden: SeriesCaps | null
   #set: ViewSet | null = null
+  #holder: ReadView | null = null
   #isOpen = true
 
   constructor(freeze: () => Float64Array, closed: (caps: Float64Array | null) => void, hidden: SeriesCaps | null) {
@@ -100,8 +103,15 @@ export class ReadView {
     return this.#set
   }
 
+  /** For the view of a second head, whose series become part of the set that `holder` holds. */
+  reportRemovalsTo(holder: ReadView): void {
+    this.#holder = holder
+  }
+
   beforeRemoval(): void {
+    this.removals++
     this.#set?.keep()
+    this.#holder?.beforeRemoval()
   }
 
   removed(series: Iterable<number>): void {

@@ -4,26 +4,46 @@ import type { CompiledMatcher } from '../../model/matching.ts'
 import type { Head } from './head.ts'
 import { intersect } from './postings.ts'
 
-/** The series that pass all matchers, ascending, as a new list. @param shards bit set of the shards whose series are wanted; null: all. */
+/** A matcher that is tested for each series. `passes` is by pair id; `absent`: whether a series without the label passes. */
+type SeriesTest = Readonly<{ name: string; passes: Uint8Array; absent: boolean }>
+
+/**
+ * The series that pass all matchers, ascending, as a new list.
+ * A matcher may pause the query, and series may be added meanwhile. So all values are tested before any series or posting list is read.
+ * A new series may be left out. A removal must abort the call (read-view.ts).
+ * @param shards bit set of the shards whose series are wanted; null: all.
+ */
 export function selectSeries(head: Head, matchers: readonly CompiledMatcher[], shards: Uint8Array | null): Uint32Array {
-  const exact: { pairs: readonly number[]; count: number }[] = []
-  const tests: { nameId: number; passes: Uint8Array; absent: boolean }[] = []
+  const required: (readonly number[])[] = []
+  const tests: SeriesTest[] = []
   for (const matcher of matchers) {
     if (matcher.isAllMatch) continue
-    if (!matcher.isEmptyMatch && !matcher.isNegative) {
-      const pairs = passingPairs(head, matcher)
-      exact.push({ pairs, count: pairs.reduce((sum, pair) => sum + head.postings.count(pair), 0) })
-      continue
-    }
-    const nameId = head.pairs.findName(matcher.name)
-    if (nameId === -1) {
-      if (!matcher.isEmptyMatch) return none
-      continue
-    }
-    const passes = new Uint8Array(head.pairs.count)
-    for (const pair of head.pairs.pairsOf(matcher.name)) if (matcher.matches(head.pairs.value(pair))) passes[pair] = 1
-    tests.push({ nameId, passes, absent: matcher.isEmptyMatch })
+    if (!matcher.isEmptyMatch && head.pairs.findName(matcher.name) === -1) return none
+    if (matcher.isEmptyMatch || matcher.isNegative) tests.push(seriesTest(head, matcher))
+    else required.push(passingPairs(head, matcher))
   }
+  return seriesWith(head, required, tests, shards)
+}
+
+function seriesTest({ pairs }: Head, matcher: CompiledMatcher): SeriesTest {
+  const ofName = pairs.pairsOf(matcher.name)
+  const count = ofName.length
+  const passes = new Uint8Array(count === 0 ? 0 : pairs.count)
+  for (let i = 0; i < count; i++) if (matcher.matches(pairs.value(ofName[i]!))) passes[ofName[i]!] = 1
+  return { name: matcher.name, passes, absent: matcher.isEmptyMatch }
+}
+
+/** The series that have a pair of each required list, and pass the tests. It has no matchers, so it cannot pause. */
+function seriesWith(
+  head: Head,
+  required: readonly (readonly number[])[],
+  allTests: readonly SeriesTest[],
+  shards: Uint8Array | null,
+): Uint32Array {
+  const tests = allTests
+    .map(({ name, passes, absent }) => ({ nameId: head.pairs.findName(name), passes, absent }))
+    .filter(({ nameId }) => nameId !== -1)
+  const exact = required.map((pairs) => ({ pairs, count: pairs.reduce((sum, pair) => sum + head.postings.count(pair), 0) }))
   exact.sort((a, b) => a.count - b.count)
   let found: Uint32Array
   const first = exact[0]

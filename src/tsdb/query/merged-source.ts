@@ -3,7 +3,6 @@
 import { peakReserver, type ReservePeak } from '../../base/query-memory/peak.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
-import { compileMatchers } from '../../model/matching.ts'
 import type { Labels } from '../../model/labels.ts'
 import { returnColumns, SampleColumns, takeColumns } from '../../model/samples.ts'
 import type { SelectHints, SelectQuery, SeriesSet, SeriesSource } from '../../model/samples.ts'
@@ -16,6 +15,7 @@ import { knownSelections, type Selection } from '../head/known-selections.ts'
 import { selectSeries } from '../head/select.ts'
 import { fewSeries, IdList, labelIdReader, LabelIds, type PartSet } from '../../model/label-ids.ts'
 import { LabelSets } from '../../model/label-sets.ts'
+import { selectWithPauses } from './pausing-selection.ts'
 import { seriesUnion } from './series-union.ts'
 
 /** A part of the data with its own index, such as a block. Like SeriesSource, but with compiled matchers. */
@@ -29,6 +29,8 @@ export interface SeriesPart {
   readonly isPending?: boolean
   /** True for series that left the head early. If one returns with a time that it had before, its first sample counts. */
   readonly isRetired?: boolean
+  /** For a head: the view through which it is read. */
+  readonly view?: ReadView | null
   select(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints?: SelectHints): PartSet
 }
 
@@ -52,6 +54,7 @@ export function headPart(head: Head, { view = null, shards = null }: SourceScope
   return {
     minTime: head.minTime,
     maxTime: head.maxTime,
+    view,
     select: (matchers, startMs, endMs, { newestOnly = false, inAnyOrder = false, names = null, countsOnly = false } = {}) => {
       const whole = countsOnly ? readCount : newestOnly ? readNewest : readSeries
       const read = only === 'late' ? readLate : only === 'timely' ? readTimely : whole
@@ -129,6 +132,7 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
     const sets: PartSet[] = []
     let setBytes = 0
     const others = parts().filter((part) => part.minTime <= endMs && part.maxTime >= startOf(part))
+    if (view !== null) for (const part of others) part.view?.reportRemovalsTo(view)
     // Samples of several parts may have the same times, and then count once
     const hints = query.countsOnly === true && others.length > 0 ? { ...query, countsOnly: false } : query
     // Later parts win, so they are in the reverse order of their arrival: samples in blocks came before late samples
@@ -157,11 +161,9 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
   }
   return {
     select: (query: SelectQuery): SeriesSet => {
-      const { tick, reserve } = query
-      const ready = compileMatchers(query.matchers)
-      const compiled = tick === undefined ? ready : ready.map((matcher) => counted(matcher, tick))
+      const { reserve } = query
       const reservePeak = peakReserver(reserve)
-      const selectNow = (): PartSet => select(query, compiled, reservePeak)
+      const selectNow = (): PartSet => selectWithPauses(query, view, (compiled) => select(query, compiled, reservePeak))
       return view === null ? selectNow() : view.hold(selectNow, reserve)
     },
   }
@@ -171,19 +173,6 @@ const emptySet: PartSet = { length: 0, labels: () => [], idReader: () => () => {
 
 /** The memory of a series in the set of one part. For a range within a block, the set also has the place of its chunk. */
 const selectedBytes = { ofWholePart: 4, ofRange: 12 }
-
-/** A match of a pattern costs as much as this many reads of samples. */
-const workOfPattern = 16
-
-/** Counts the work of a pattern that has to be tried on each value, of which there may be millions. Listed values are looked up instead. */
-function counted(matcher: CompiledMatcher, tick: (work: number) => void): CompiledMatcher {
-  if (matcher.setMatches !== null && !matcher.isNegative) return matcher
-  const matches = (value: string): boolean => {
-    tick(workOfPattern)
-    return matcher.matches(value)
-  }
-  return { ...matcher, matches }
-}
 
 /** A block's set, read with summaries. Only the kernels for plain floats allow for omitted samples. */
 function summarized(set: PartSet): PartSet {

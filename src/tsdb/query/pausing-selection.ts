@@ -1,0 +1,51 @@
+// Lets a selection pause while it tests a pattern on label values, of which there may be millions.
+//
+// During a pause, the worker applies records and serves other requests. Additions do no harm: blocks never change, and the head reads its
+// posting lists after the last pause. But a removal closes blocks, and frees the numbers of series and label pairs for others. The
+// selection is then aborted as soon as the pause ends, before it can read or cache anything, and starts over.
+import type { PartSet } from '../../model/label-ids.ts'
+import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
+import type { SelectQuery } from '../../model/samples.ts'
+import type { ReadView } from '../head/read-view.ts'
+
+/** A match of a pattern costs as much as this many reads of samples. */
+const workOfPattern = 16
+/** The next attempt does not pause, so that frequent removals cannot starve a query. It can still be cancelled. */
+const pausingAttemptsMax = 2
+
+class RemovedDuringPause extends Error {}
+
+/** @param view null if nothing is removed while the query runs. */
+export function selectWithPauses(
+  { matchers, tick }: SelectQuery,
+  view: ReadView | null,
+  select: (matchers: readonly CompiledMatcher[]) => PartSet,
+): PartSet {
+  const compiled = compileMatchers(matchers)
+  if (tick === undefined) return select(compiled)
+
+  for (let attempt = 0; ; attempt++) {
+    const removals = view?.removals
+    const mayPause = attempt < pausingAttemptsMax
+    const beforeMatch = (): void => {
+      tick(workOfPattern, mayPause)
+      if (view?.removals !== removals) throw new RemovedDuringPause()
+    }
+
+    try {
+      return select(compiled.map((matcher) => counted(matcher, beforeMatch)))
+    } catch (thrown) {
+      if (!(thrown instanceof RemovedDuringPause)) throw thrown
+    }
+  }
+}
+
+/** Listed values are looked up instead of being tested, so they need no pauses. */
+function counted(matcher: CompiledMatcher, beforeMatch: () => void): CompiledMatcher {
+  if (matcher.setMatches !== null && !matcher.isNegative) return matcher
+  const matches = (value: string): boolean => {
+    beforeMatch()
+    return matcher.matches(value)
+  }
+  return { ...matcher, matches }
+}
