@@ -70,6 +70,11 @@ export class Budget {
   get cellsMax(): number {
     return Math.max(this.#options.samplesMax * 4, 1 << 20)
   }
+  /** Whether the limits of a query allow it to hold this much at once. */
+  allows(samples: number, bytes: number): boolean {
+    const { samplesMax, memory } = this.#options
+    return samples <= samplesMax && bytes <= (memory?.limitBytes ?? Infinity)
+  }
   /** To be called before columns with this many cells are allocated. */
   cells(count: number, bytesPerCell = 1): void {
     if (count > this.cellsMax) throw tooManySamples()

@@ -5,16 +5,17 @@ import type { Plan } from './plan/node.ts'
 /** Series of each selector that are read for an estimate. */
 const sampledMax = 50
 
-/**
- * All leaves of a plan, changed to return only statistics.
- * Arguments that only an evaluation would give are set to 0.5, because they do not change what is read.
- */
-export function sampledLeaves({ leaves }: Plan): readonly Leaf[] {
+/** All leaves of a plan, changed to return only statistics. */
+export function sampledLeaves(plan: Plan): readonly Leaf[] {
+  return standaloneLeaves(plan).map((leaf) => ({ ...leaf, sampledMax, wantsVector: false, aggregates: [] }))
+}
+
+/** All leaves of a plan. Arguments that only an evaluation would give are set to 0.5, because they do not change what is read. */
+export function standaloneLeaves({ leaves }: Plan): readonly Leaf[] {
   return leaves.map(({ leaf, params }) => {
     const { work, grid } = leaf
-    const counting = { ...leaf, sampledMax, wantsVector: false, aggregates: [] }
-    if (work.kind !== 'range' || params.length === 0) return counting
+    if (work.kind !== 'range' || params.length === 0) return leaf
     const halves = params.map(() => new Float64Array(grid.steps).fill(0.5))
-    return { ...counting, work: { ...work, call: { ...work.call, params: halves } } }
+    return { ...leaf, work: { ...work, call: { ...work.call, params: halves } } }
   })
 }

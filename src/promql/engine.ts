@@ -22,8 +22,9 @@
 import type { SeriesSource } from '../model/samples.ts'
 import type { Budget } from './budget.ts'
 import { Evaluation } from './evaluate.ts'
-import { leafSteps } from './leaf/leaf.ts'
+import { leafSteps, type LeafResult } from './leaf/leaf.ts'
 import type { Plan } from './plan/node.ts'
+import { surveyedSliceCount, surveyLeaves, withoutStop } from './plan/slicing.ts'
 import type { QueryResult } from './result.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
 
@@ -48,16 +49,28 @@ export function runQuery(plan: Plan, source: SeriesSource, budget: Budget): Quer
 }
 
 /**
- * Runs all leaves over one source, with pauses. Returns null when the evaluation can compute the result, or else the sparsity at which a
- * leaf has stopped.
+ * Runs all leaves over one source, with pauses. Returns null when the evaluation can compute the result, or else the number of slices in
+ * which the query has to start again.
  */
 export function* leavesSteps(plan: Plan, evaluation: Evaluation, source: SeriesSource, budget: Budget): Steps<number | null> {
-  for (const stage of plan.stages)
-    for (const index of stage) {
-      const result = yield* leafSteps(evaluation.leaf(index), source, budget, true)
-      if (result.sparsity !== undefined) return result.sparsity
-      evaluation.provide(index, [result])
-      evaluation.settleMemory(true)
+  let isSurveyed = false
+  for (const index of plan.stages.flat()) {
+    const leaf = evaluation.leaf(index)
+    let result: LeafResult = yield* leafSteps(isSurveyed ? withoutStop(leaf) : leaf, source, budget, true)
+
+    if (result.sparsity !== undefined) {
+      evaluation.settleMemory()
+      const surveys: LeafResult[] = []
+      for (const survey of surveyLeaves(plan)) surveys.push(yield* leafSteps(survey, source, budget))
+      const slices = surveyedSliceCount(plan, result.sparsity, surveys, budget)
+      if (slices > 1) return slices
+
+      isSurveyed = true
+      result = yield* leafSteps(withoutStop(leaf), source, budget, true)
     }
+
+    evaluation.provide(index, [result])
+    evaluation.settleMemory(true)
+  }
   return null
 }

@@ -29,7 +29,7 @@ import {
 } from '../promql/engine.ts'
 import { overlaid } from '../promql/leaf/overlay.ts'
 import { notingCoverage } from '../promql/leaf/windows.ts'
-import { sliceCount, stoppingIfSparse } from '../promql/plan/slicing.ts'
+import { stoppingIfSparse, surveyedSliceCount, surveyLeaves } from '../promql/plan/slicing.ts'
 import type { Steps } from '../base/steps.ts'
 import { queryValueSteps } from '../promql/result-json.ts'
 import { freeVector } from '../promql/vector.ts'
@@ -94,6 +94,8 @@ type Coordinated = {
   continues: boolean
   /** The number of its leaves in the current stage. */
   staged: number
+  /** The sparsity at which a leaf has stopped, while the next stage is the survey that decides on slices; otherwise null. */
+  stoppedSparsity: number | null
   /** In a batch: its result, which waits for those of the others. */
   vector?: VectorResponse
 }
@@ -198,7 +200,24 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
     const budget = budgetOf(afterPlanning(request, timing), memory, view, context, () => query.context)
     const evaluation = new Evaluation(planned, budget)
     const explanation = request.form === 'plan' ? new Explanation(planned, request.query) : null
-    const query: Coordinated = { id, request, planned, evaluation, budget, memory, pages, schedule: null, explanation, timing, context, hidden: [], writer: null, continues: false, staged: 0 } // prettier-ignore
+    const query: Coordinated = {
+      id,
+      request,
+      planned,
+      evaluation,
+      budget,
+      memory,
+      pages,
+      schedule: null,
+      explanation,
+      timing,
+      context,
+      hidden: [],
+      writer: null,
+      continues: false,
+      staged: 0,
+      stoppedSparsity: null,
+    }
     return query
   }
 
@@ -244,9 +263,9 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
         ),
       )
     demandAll()
-    const sparsity = yield* leavesSteps(planned, query.evaluation, source, budget)
-    if (sparsity !== null) {
-      restartInSlices(query, sparsity)
+    const slices = yield* leavesSteps(planned, query.evaluation, source, budget)
+    if (slices !== null) {
+      restartInSlices(query, slices)
       yield* leavesSteps(query.planned, query.evaluation, source, budget)
     }
     demandAll()
@@ -266,9 +285,10 @@ function maySlice({ form, seriesMax, samplesReadMax, pushdownFromMs = -Infinity 
 }
 
 /** Discards what the query has evaluated, after one of its leaves has stopped at sparse series. */
-function restartInSlices(query: Coordinated, sparsity: number): void {
+function restartInSlices(query: Coordinated, slices: number): void {
   const { request, budget } = query
-  query.planned = planOf(request, () => budget.poll(), sliceCount(query.planned, sparsity))
+  query.planned = planOf(request, () => budget.poll(), slices)
+  query.stoppedSparsity = null
   query.evaluation = new Evaluation(query.planned, budget)
   query.schedule &&= scheduleOf(query)
   budget.give(budget.current)
@@ -294,8 +314,12 @@ function* provideSteps(
 }
 
 function* mergeSteps(query: Coordinated, results: PackedLeafResult[][], overlays: LeafOverlay[]): Steps<void> {
-  const sparsity = results.flat().find(({ result }) => result.sparsity !== undefined)?.result.sparsity
-  if (sparsity !== undefined) return restartInSlices(query, sparsity)
+  const all = results.flat().map(({ result }) => result)
+  if (query.stoppedSparsity !== null)
+    return restartInSlices(query, surveyedSliceCount(query.planned, query.stoppedSparsity, all, query.budget))
+  query.stoppedSparsity = all.find(({ sparsity }) => sparsity !== undefined)?.sparsity ?? null
+  if (query.stoppedSparsity !== null) return
+
   const { schedule, explanation, evaluation, budget } = query
   for (const packed of [...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]) budget.reserve(unpackedBytes(packed))
   explanation?.noteStage(results.length)
@@ -319,7 +343,7 @@ function* nextSteps(queries: readonly Coordinated[], sampled: readonly Leaf[]): 
   const starts: number[] = []
   for (const query of queries.filter(({ vector }) => vector === undefined)) {
     const { request, schedule, evaluation, timing, context } = query
-    const own = schedule === null ? sampled : yield* schedule.nextSteps()
+    const own = schedule === null ? sampled : yield* stageOf(query, schedule)
     query.staged = own.length
     starts.push(leaves.length)
     for (const leaf of own) leaves.push(leaf)
@@ -335,6 +359,10 @@ function* nextSteps(queries: readonly Coordinated[], sampled: readonly Leaf[]): 
   const vectors = queries.map(({ vector }) => vector!)
   const msPerCost = (first.context.monotonicMs() - first.timing.preparedMs) / vectors.reduce((sum, { samples }) => sum + costOf(samples), 0)
   return { body: { kind: 'answer', answer: { vectors: vectors.map((one) => ({ ...one, evalMs: costOf(one.samples) * msPerCost })) } } }
+}
+
+function* stageOf({ planned, stoppedSparsity }: Coordinated, schedule: LeafSchedule): Steps<readonly Leaf[]> {
+  return stoppedSparsity === null ? yield* schedule.nextSteps() : surveyLeaves(planned)
 }
 
 /**

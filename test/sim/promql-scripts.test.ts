@@ -59,6 +59,20 @@ it.each([
   expect(await runStored(churnScript, options, open)).toEqual({ queries: 2, failures: [] })
 })
 
+it('a hive joins short-lived with lasting series in one piece', async () => {
+  const lasting = Array.from({ length: 300 }, (_, i) => `  quota{pod="${i}"} 2x288`)
+  const script = `load 1m
+${pods.join('\n')}
+
+load 5m
+${lasting.join('\n')}
+
+eval range from 0 to 1d step 10s sum(cpu * on (pod) quota)
+`
+  const options = { ...ownScripts[0].options, delayedNameRemoval: false, samplesMax: 5e7 }
+  expect(await runStored(script, options, hive)).toEqual({ queries: 1, failures: [] })
+})
+
 describe.each([
   ['after a restart', restarted('stop', 1)],
   ...(process.env['LONG'] === '1' ? [['after a crash, with two workers', restarted('crash', 2)]] : []),

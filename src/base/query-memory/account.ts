@@ -3,7 +3,7 @@
 import { PromhiveError } from '../errors.ts'
 import { threadCaches } from '../memory/thread-caches.ts'
 import { QueryBursts } from './bursts.ts'
-import type { MemoryPool } from './pool.ts'
+import { priorities, type MemoryPool } from './pool.ts'
 
 /** The pool is charged in multiples of this size, so that most reservations touch no shared memory. */
 const chargeBytes = 64 << 10
@@ -102,6 +102,12 @@ export class MemoryAccount {
 
   get usedBytes(): number {
     return this.#used
+  }
+
+  /** The most that this query can get, after waiting for others. */
+  get limitBytes(): number {
+    const { pool } = this.#thread
+    return this.#slot === 0 ? Infinity : pool.limitOf(pool.isOfRule(this.#slot) ? priorities.rule : priorities.client)
   }
 
   /** To be called before memory is allocated. Throws if the pool lacks it; the query must then fail, so that it can be run again. */

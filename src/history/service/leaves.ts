@@ -64,7 +64,8 @@ const batchesToMerge = 8
 /** Throws the errors of the budget, and PROMQL_EXECUTION. Samples that cannot be read are listed in `missing`. */
 export async function runHistoryLeaf(request: HistoryLeaf, deps: LeafDependencies): Promise<LeafResponse> {
   // A query that was planned before its blocks were listed lets leaves stop at sparse series, but restarts only for the storage's leaves
-  const { sparse: _, ...leaf } = request.leaf
+  const { sparse: _, isSurvey = false, ...plain } = request.leaf
+  const leaf = isSurvey ? { ...plain, wantsVector: false, aggregates: [] } : plain
   const { reading } = deps
   const selector = selectorOf(leaf, deps.resolution)
   const native = leaf.features.nativeAsClassic === true ? nativeMatchers(leaf.matchers) : null

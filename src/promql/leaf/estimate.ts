@@ -11,21 +11,29 @@ export type LeafEstimate = Readonly<{ rows: number; bytes: number; sparsity: num
 /** Fewer series are read without an estimate. */
 const seriesMin = 256
 /** One in 16 series is probed, up to this number. */
-const probesMax = 128
+export const probesMax = 128
 /** If fewer probes give a row, the estimate would be too uncertain to refuse a query by it: the result starts small and grows. */
 const hitsMin = 8
 
-/** Returns null for few series. @param run runs the leaf on other series, and keeps their rows. */
-export function* estimateSteps(set: SeriesSet, run: (probes: SeriesSet) => Steps<LeafResult>): Steps<LeafEstimate | null> {
+/** Runs the leaf on other series, and keeps their rows. */
+export type ProbeRunner = (probes: SeriesSet) => Steps<LeafResult>
+
+/** Some series from all over a set, in its order. */
+export function probesOf(set: SeriesSet, length: number): SeriesSet {
+  // Multiples of the golden ratio are evenly spread, and do not fall in step with a pattern in the series as equal distances can
+  const indexes = Uint32Array.from({ length }, (_, probe) => Math.floor(((probe * 0.6180339887498949) % 1) * set.length)).sort()
+  return {
+    length,
+    labels: (probe) => set.labels(indexes[probe]!),
+    read: (probe, into) => set.read(indexes[probe]!, into),
+  }
+}
+
+/** Returns null for few series. */
+export function* estimateSteps(set: SeriesSet, run: ProbeRunner): Steps<LeafEstimate | null> {
   if (set.length < seriesMin) return null
   const length = Math.min(probesMax, set.length >> 4)
-  // Multiples of the golden ratio are evenly spread, and do not fall in step with a pattern in the series as equal distances can
-  const indexOf = (probe: number): number => Math.floor(((probe * 0.6180339887498949) % 1) * set.length)
-  const result = yield* run({
-    length,
-    labels: (probe) => set.labels(indexOf(probe)),
-    read: (probe, into) => set.read(indexOf(probe), into),
-  })
+  const result = yield* run(probesOf(set, length))
   if (result.sparsity !== undefined) return { rows: 0, bytes: 0, sparsity: result.sparsity }
   const hits = (result.raw ?? result.vector!).length
   if (hits < hitsMin) return { rows: hitsMin, bytes: 0, sparsity: null }

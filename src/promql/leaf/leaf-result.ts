@@ -22,6 +22,9 @@ export type LeafStats = {
   series: number
 }
 
+/** The cells of all rows, and those between the first and the last sample of each. */
+export type CellCounts = Readonly<{ all: number; used: number }>
+
 export type LeafResult = {
   /** The series; null unless the leaf is asked for them. */
   vector: Vector | null
@@ -33,6 +36,8 @@ export type LeafResult = {
   stats: LeafStats
   /** Set if the leaf has stopped because its series are sparse (sparsity.ts). The result then has none. */
   sparsity?: number
+  /** The result of a survey (survey.ts). Nodes before 0.7 omit it. */
+  cells?: CellCounts
   /** For each step, how far the samples cover its window (windows.ts). */
   coverage?: Uint8Array
   /**

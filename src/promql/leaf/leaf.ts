@@ -3,7 +3,7 @@
 //   selector → lookback | range function | raw samples      per series, decoded once
 //            → operators with scalars, and functions
 //            → rows of a vector | partial aggregate
-import type { SampleColumns, SeriesSet, SeriesSource, StepWindows, SummaryKind } from '../../model/samples.ts'
+import type { SampleColumns, SeriesSource, StepWindows, SummaryKind } from '../../model/samples.ts'
 import { returnColumns, takeColumns } from '../../model/samples.ts'
 import { firstAfter, newestSamples } from '../../kernels/window.ts'
 import { ReusedBuckets, unpoolAll } from '../../model/bucket-pool.ts'
@@ -40,10 +40,11 @@ import {
 } from '../vector.ts'
 import { labelSetBytes } from '../../base/query-memory/estimate.ts'
 import { histogramRowBytes, rawSeriesBytes } from '../memory.ts'
-import { estimateSteps, type LeafEstimate } from './estimate.ts'
+import { estimateSteps, type ProbeRunner } from './estimate.ts'
 import type { LeafResult, LeafStats, RawSeries } from './leaf-result.ts'
 import { removesName, rowChangeOf, type RowChange, type RowOperation } from './row-operations.ts'
 import { SparsityCheck } from './sparsity.ts'
+import { surveySteps } from './survey.ts'
 
 export type { LeafResult, LeafStats, RawSeries }
 
@@ -86,6 +87,8 @@ export type Leaf = Readonly<{
   countsAbove?: number
   /** `stop`: returns only their sparsity if the series are sparse. `sliced`: this is a slice, in which few of them may have samples. */
   sparse?: 'stop' | 'sliced'
+  /** Whether the result has only `cells`. */
+  isSurvey?: boolean
   /** Whether the storage adds `coverage` to the result. */
   notesCoverage?: boolean
   /** Position of the selector in the query. */
@@ -145,10 +148,16 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
   const held = budget.current
   stats.series = set.length
   budget.checkSeries(set.length)
+  if (leaf.isSurvey === true) {
+    const shape = { steps, aggregates: keepsRows(leaf) ? null : leaf.aggregates }
+    result.cells = yield* surveySteps(set, shape, probeRunner(leaf, budget), budget)
+    return close()
+  }
   if (set.length > (leaf.countsAbove ?? Infinity)) return close()
   const read = leaf.sampledMax > 0 ? Math.min(leaf.sampledMax, set.length) : set.length
   reserve(set.length * selectedSeriesBytes)
-  const estimate = read === set.length && mayBeLarge(leaf, read) && !isSequential(set) ? yield* estimateOf(leaf, set, budget) : null
+  const isEstimated = read === set.length && mayBeLarge(leaf, read) && !isSequential(set)
+  const estimate = isEstimated ? yield* estimateSteps(set, probeRunner(leaf, budget)) : null
   const stop = (sparsity: number): LeafResult => {
     budget.give(budget.current - held)
     return { ...close(), sparsity }
@@ -190,11 +199,12 @@ function mayBeLarge(leaf: Leaf, series: number): boolean {
   return leaf.work.kind === 'raw' || (keepsRows(leaf) && series * (leaf.grid.steps * cellBytes + 256) > estimatedBytesMin)
 }
 
-function estimateOf(leaf: Leaf, set: SeriesSet, budget: Budget): Steps<LeafEstimate | null> {
+function probeRunner(leaf: Leaf, budget: Budget): ProbeRunner {
   // The set already has classic histograms in place of native ones. The probes must not count for the query's statistics and limits
-  const rowsOnly = { ...leaf, wantsVector: true, aggregates: [], features: { ...leaf.features, nativeAsClassic: false } }
+  const features = { ...leaf.features, nativeAsClassic: false }
+  const rowsOnly = { ...leaf, wantsVector: true, aggregates: [], isSurvey: false, countsAbove: Infinity, features }
   const pause = (): boolean => (budget.poll(), budget.takePause())
-  return estimateSteps(set, (probes) => leafSteps(rowsOnly, { select: () => probes }, new Budget({ samplesMax: Infinity, pause })))
+  return (probes) => leafSteps(rowsOnly, { select: () => probes }, new Budget({ samplesMax: Infinity, pause }))
 }
 
 /** Functions whose result depends only on the number of samples. */

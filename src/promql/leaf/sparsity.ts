@@ -8,17 +8,20 @@ const sparseCellsMin = 1 << 19
 /** Rows of cells, of which the empty ones have a presence of 0. */
 export type Rows = Readonly<{ length: number; steps: number; presence: Uint8Array }>
 
+/** The cells from the first sample of a row to its last. */
+export function usedCellsOf({ steps, presence }: Rows, row: number): number {
+  let first = row * steps
+  let end = first + steps
+  while (first < end && presence[first] === 0) first++
+  while (first < end && presence[end - 1] === 0) end--
+  return end - first
+}
+
 /** Null if it is too low for slices. */
-export function sparsityOf({ length, steps, presence }: Rows): number | null {
+export function sparsityOf(rows: Rows): number | null {
   let used = 0
-  for (let row = 0; row < length; row++) {
-    let first = row * steps
-    let end = first + steps
-    while (first < end && presence[first] === 0) first++
-    while (first < end && presence[end - 1] === 0) end--
-    used += end - first
-  }
-  const sparsity = (length * steps) / Math.max(1, used)
+  for (let row = 0; row < rows.length; row++) used += usedCellsOf(rows, row)
+  const sparsity = (rows.length * rows.steps) / Math.max(1, used)
   return sparsity >= sparsityMin ? sparsity : null
 }
 

@@ -7,9 +7,13 @@
 //                d ········██
 //
 // Operators work on each slice as on any vector. The alternative, rows of different lengths, would slow down all of their loops.
-// Each slice selects its series again, so queries are sliced only when a leaf finds that it saves much (leaf/sparsity.ts).
-import type { Grid } from '../leaf/leaf.ts'
+// Each slice selects its series again, so queries are sliced only when a leaf finds that it saves much (leaf/sparsity.ts), and a
+// survey of all leaves confirms that (leaf/survey.ts).
+import type { Budget } from '../budget.ts'
+import { standaloneLeaves } from '../cost.ts'
+import type { Grid, Leaf, LeafResult } from '../leaf/leaf.ts'
 import { sparsityMin } from '../leaf/sparsity.ts'
+import { cellBytes } from '../vector.ts'
 import type { Plan } from './node.ts'
 
 /** The labels of a shorter row take more memory than its cells. */
@@ -17,6 +21,10 @@ const sliceStepsMin = 32
 const slicesMax = 256
 /** Each slice has its own copy of the plan's nodes. */
 const nodesMax = 4_096
+/** A cell takes 9 bytes, and a point of a sliced result 16 more. So below this sparsity, slices save little or no memory. */
+const overallSparsityMin = 3
+/** With operators and aggregations, a query holds about this many times the cells of its leaves. */
+const evaluationCopies = 3
 
 /** Lets the leaves of a plan stop at sparse series, if slices would help. */
 export function stoppingIfSparse(plan: Plan): Plan {
@@ -29,8 +37,36 @@ export function stoppingIfSparse(plan: Plan): Plan {
   return { ...plan, leaves: plan.leaves.map((one) => (isLong(one.leaf.grid) ? { ...one, leaf: { ...one.leaf, sparse: 'stop' } } : one)) }
 }
 
-/** The number of slices for a query whose leaf has stopped with this sparsity. Ideally, a slice is as long as a series lives. */
-export function sliceCount({ root, leaves }: Plan, sparsity: number): number {
+/** The same leaf, but it does not stop at sparse series. */
+export function withoutStop({ sparse: _, ...leaf }: Leaf): Leaf {
+  return leaf
+}
+
+/** What to run when a leaf has stopped. Nodes before 0.7 know no surveys, and only count the series because of `countsAbove`. */
+export function surveyLeaves(plan: Plan): Leaf[] {
+  const long = standaloneLeaves(plan).filter(({ sparse }) => sparse === 'stop')
+  return long.map((leaf) => ({ ...withoutStop(leaf), isSurvey: true, countsAbove: 0 }))
+}
+
+/** The number of slices for a query whose leaf has stopped with this sparsity; 1 if it is better not sliced. */
+export function surveyedSliceCount(plan: Plan, sparsity: number, surveys: readonly LeafResult[], budget: Budget): number {
+  const all = surveys.reduce((sum, { cells }) => sum + (cells?.all ?? 0), 0)
+  const used = surveys.reduce((sum, { cells }) => sum + (cells?.used ?? 0), 0)
+
+  const isBareLeaf = plan.root.kind === 'leaf' && plan.leaves.every(({ leaf }) => leaf.aggregates.length === 0)
+  const copies = isBareLeaf ? 1 : evaluationCopies
+  // A query that may not fit in one piece gets the smallest slices, whatever CPU they take
+  if (used === 0 || !budget.allows(used * copies, all * copies * cellBytes)) return sliceCount(plan, sparsity)
+
+  const overall = all / used
+  if (overall < overallSparsityMin) return 1
+
+  // Each slice decodes and matches the lasting series again. With this many slices, these have most of the cells, so more save little
+  return sliceCount(plan, Math.min(sparsity, 2 * overall))
+}
+
+/** Ideally, a slice is as long as a series lives. */
+function sliceCount({ root, leaves }: Plan, sparsity: number): number {
   let count = Math.min(sparsity, slicesMax, nodesMax / (root.id + 1))
   // Each slice reads the range before its first step. That may triple the samples to decode, but no more
   for (const { work, grid, startMs, endMs } of leaves.map(({ leaf }) => leaf))

@@ -1,11 +1,12 @@
 // A query that is evaluated in slices of time gives the same response as in one piece.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
+import { finishSteps } from '../../../src/base/steps.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 import { staleNaN } from '../../../src/model/staleness.ts'
-import { Budget, plan, runLeaf, runQuery, withoutSteps } from '../../../src/promql/engine.ts'
+import { Budget, Evaluation, leavesSteps, plan, runLeaf, runQuery, withoutSteps } from '../../../src/promql/engine.ts'
 import { allFeatures, parseExpr } from '../../../src/promql/parse/parse.ts'
-import { stoppingIfSparse } from '../../../src/promql/plan/slicing.ts'
+import { stoppingIfSparse, surveyedSliceCount } from '../../../src/promql/plan/slicing.ts'
 import { load } from '../../../src/promql/promqltest/runner.ts'
 import { parseScript } from '../../../src/promql/promqltest/script.ts'
 import { MemoryStorage } from '../../../src/promql/promqltest/storage.ts'
@@ -92,4 +93,38 @@ it.each([
   const { leaves } = stoppingIfSparse(planned(query, { startMs: 0, endMs: 7_199_000, stepMs: 1_000 }))
   const { sparsity } = runLeaf(leaves[0].leaf, many, budget())
   expect(sparsity && Math.floor(sparsity)).toBe(expected)
+})
+
+// The short-lived pods come first, and are enough to stop a leaf
+const mixed = loaded([
+  ...Array.from({ length: 90 }, (_, i) => `memory{pod="a${i}",owner="a${i}"} _x${i + 1} 1`),
+  ...Array.from({ length: 90 }, (_, i) => `memory{pod="b${i}",owner="b"} 1x120`),
+])
+const longPlan = (query) => stoppingIfSparse(planned(query, { startMs: 0, endMs: 7_199_000, stepMs: 1_000 }))
+
+it.each([
+  { query: 'memory', source: mixed, slices: null },
+  { query: 'sum by (pod) (memory)', source: mixed, slices: null },
+  { query: 'sum without (owner) (memory)', source: mixed, slices: null },
+  { query: 'sum by (owner) (memory)', source: mixed, slices: 24 },
+  { query: 'brief', source: many, slices: 24 },
+  { query: 'brief * lasting', source: many, slices: null },
+  { query: 'lasting * brief', source: many, slices: null },
+  { query: 'brief * lasting{pod=~"1.*"}', source: many, slices: 8 },
+  { query: 'brief / scalar(sum(lasting))', source: many, slices: 24 },
+])('all series of $query decide on its slices: $slices', ({ query, source, slices }) => {
+  const made = longPlan(query)
+  const evaluation = new Evaluation(made, budget())
+  expect(finishSteps(leavesSteps(made, evaluation, source, budget()))).toBe(slices)
+  if (slices === null) expect(evaluation.result().value.order).toHaveLength(source === mixed ? 180 : 119)
+})
+
+it.each([
+  { name: 'a third of the cells is used', cells: { all: 300, used: 100 }, slices: 6 },
+  { name: 'more cells are used', cells: { all: 300, used: 101 }, slices: 1 },
+  { name: 'the samples just fit', cells: { all: 300, used: 200 }, samplesMax: 200, slices: 1 },
+  { name: 'the samples do not fit', cells: { all: 300, used: 201 }, samplesMax: 200, slices: 20 },
+  { name: 'an older node has made no survey', cells: undefined, slices: 20 },
+])('there are $slices slices if $name', ({ cells, samplesMax = 300, slices }) => {
+  expect(surveyedSliceCount(longPlan('brief'), 20, [{ cells }], new Budget({ samplesMax }))).toBe(slices)
 })

@@ -1,0 +1,50 @@
+// Estimates the cells of a leaf's result from series all over its selection. A leaf that stops at sparse series has seen only its first
+// ones, and nothing of the other leaves, so a survey of all leaves decides whether the query is sliced (plan/slicing.ts).
+import type { Steps } from '../../base/steps.ts'
+import { labelsKey, metricNameLabel, valuesKey, withoutLabels, type Labels } from '../../model/labels.ts'
+import type { SeriesSet } from '../../model/samples.ts'
+import type { Budget } from '../budget.ts'
+import { probesMax, probesOf, type ProbeRunner } from './estimate.ts'
+import type { CellCounts } from './leaf-result.ts'
+import { usedCellsOf } from './sparsity.ts'
+
+type Groups = Readonly<{ grouping: readonly string[]; without: boolean }>
+
+/** `aggregates`: those that the leaf keeps in place of its series; null if it keeps a row for each series. */
+type ResultShape = Readonly<{ steps: number; aggregates: readonly Groups[] | null }>
+
+/** Limits the memory of the probes, because a subquery may have very many steps. */
+const probedCellsMax = 1 << 19
+
+export function* surveySteps(set: SeriesSet, { steps, aggregates }: ResultShape, run: ProbeRunner, budget: Budget): Steps<CellCounts> {
+  const probes = probesOf(set, Math.min(probesMax, set.length, Math.ceil(probedCellsMax / steps)))
+  const shares = aggregates?.map((groups) => shareOfGroup(set, probes, groups, budget)) ?? [() => 1]
+  const vector = (yield* run(probes)).vector!
+
+  let all = 0
+  let used = 0
+  for (let row = 0; row < vector.length; row++) {
+    for (const shareOf of shares) {
+      const rows = (shareOf(vector.labels[row]!) * set.length) / probes.length
+      all += rows * steps
+      used += rows * usedCellsOf(vector, row)
+    }
+  }
+  return { all, used }
+}
+
+/** The series of a group share one row. Returns the part of it that a probe stands for. */
+function shareOfGroup(set: SeriesSet, probes: SeriesSet, { grouping, without }: Groups, budget: Budget): (labels: Labels) => number {
+  const ignored = new Set([metricNameLabel, ...grouping])
+  const keyOf = (labels: Labels): string => (without ? labelsKey(withoutLabels(labels, ignored)) : valuesKey(labels, grouping))
+
+  const sizes = new Map<string, number>()
+  for (let probe = 0; probe < probes.length; probe++) sizes.set(keyOf(probes.labels(probe)), 0)
+  for (let series = 0; series < set.length; series++) {
+    budget.tick(32)
+    const key = keyOf(set.labels(series))
+    const size = sizes.get(key)
+    if (size !== undefined) sizes.set(key, size + 1)
+  }
+  return (labels) => 1 / sizes.get(keyOf(labels))!
+}
