@@ -1,11 +1,12 @@
 // The series that selectors have found in the index of a block. Rules and dashboards repeat their selectors, and an index never changes.
-// A selector visits dozens of blocks, and finds nothing in most of them. So it is looked up once, and each block adds only a small entry.
+// A selector visits dozens of blocks, and finds nothing in most of them. Those add a small entry, or none if short lists rule them out.
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { newSelectionId } from '../../model/label-ids.ts'
 import { matchersKey } from '../../model/matcher.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import type { IndexReader } from './reader.ts'
 import { selectPostings } from './select.ts'
+import { selectByShortLists } from './short-postings.ts'
 
 /** `refs` are ascending, and must not be changed. `id`: see `PartSet.selectionId`. */
 export type IndexSelection = Readonly<{ refs: Uint32Array; id?: number | undefined }>
@@ -34,7 +35,10 @@ export class KnownPostings {
     const byIndex = bySelector.get(key) ?? selections.keep<ByIndex>(bySelector, key, new Map(), selectionBytes)
     const known = byIndex.get(this.#id)
     if (known !== undefined) return known
-    const refs = selectPostings(this.#index, matchers)
+
+    const decided = selectByShortLists(this.#index, this.#id, matchers)
+    if (decided?.length === 0) return noSeries
+    const refs = decided ?? selectPostings(this.#index, matchers)
     if (refs.length > knownPostingsMax) return { refs }
     if (refs.length === 0) return selections.keep(byIndex, this.#id, noSeries)
     // A copy, because the found series may be the beginning of a much longer array

@@ -1,5 +1,5 @@
 // Selections of blocks and their unions are cached. Repeated selectors are compared with a plain list of samples while the data changes.
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, vi } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { threadCaches } from '../../../src/base/memory/thread-caches.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
@@ -100,7 +100,7 @@ function blockWith(labelSets) {
 it.each([1, searchedSeriesMax, searchedSeriesMax + 1])('a list of %i series is intersected with a longer one', (count) => {
   const block = blockWith(range(200).map((n) => ({ a: `${1_000 + n}`, few: `${n >= 200 - count}`, odd: `${n % 2}` })))
   for (const odd of [0, 1]) {
-    const set = block.select({ matchers: [equals('few', 'true'), equals('odd', `${odd}`)], startMs: 0, endMs: 0 })
+    const set = block.select({ matchers: [{ name: 'few', kind: '=~', value: 'true' }, equals('odd', `${odd}`)], startMs: 0, endMs: 0 })
     expect(range(set.length).map((i) => set.labels(i)[1] - 1_000)).toEqual(range(200).filter((n) => n >= 200 - count && n % 2 === odd))
   }
 })
@@ -115,4 +115,18 @@ it('a selector finds its series although another query runs while it tests a pat
     return a.matches(value)
   }
   expect(block.selectCompiled([metric, { ...a, matches }, b], 0, 0).length).toBe(1)
+})
+
+it.each([
+  { series: 512, readsIndex: false },
+  { series: 513, readsIndex: true },
+])('a new selector of known pairs finds nothing; with a list of $series, it reads the index: $readsIndex', ({ series, readsIndex }) => {
+  const block = blockWith([{ __name__: 'up', host: 'a' }, ...range(series).map((n) => ({ __name__: `m${n}`, host: 'b' }))])
+  const count = (name, host) => block.select({ matchers: [equals('__name__', name), equals('host', host)], startMs: 0, endMs: 0 }).length
+  selections.clear()
+  expect([count('up', 'a'), count('m7', 'b')]).toEqual([1, 1])
+
+  const find = vi.spyOn(block.index.table, 'find')
+  expect([count('up', 'b'), count('m7', 'a')]).toEqual([0, 0])
+  expect(find.mock.calls.length > 0).toBe(readsIndex)
 })

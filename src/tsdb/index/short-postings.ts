@@ -1,0 +1,67 @@
+// The short posting lists of the label pairs that selectors name, decoded. Each shard has its own blocks, so a selector for one series
+// finds nothing in most blocks, although they have each of its pairs. The selectors of a dashboard combine the same few pairs, so with
+// these lists, even a new selector passes such a block without reading its index.
+import { threadCaches } from '../../base/memory/thread-caches.ts'
+import { keyPart } from '../../model/labels.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import { intersect } from '../head/postings.ts'
+import type { IndexReader } from './reader.ts'
+
+/** Longer lists are not kept. */
+export const shortListMax = 512
+/** The memory of a typed array or of a Map, without its content. */
+const objectBytes = 200
+
+/** The lists of a pair by the id of their index; null for a long one. */
+type Lists = Map<string, Uint32Array | null>
+type Pair = Readonly<{ name: string; value: string; lists: Lists }>
+
+const byPair = new Map<string, Lists>()
+const none = new Uint32Array(0)
+const common = new Uint32Array(shortListMax)
+/** A query passes the same matchers to one block after the other. */
+let last: Readonly<{ matchers: readonly Matcher[]; pairs: readonly Pair[] }> | null = null
+
+/** The series that pass all matchers, ascending, if short lists alone decide that; otherwise null. The result must not be changed. */
+export function selectByShortLists(index: IndexReader, indexId: string, matchers: readonly Matcher[]): Uint32Array | null {
+  let series: Uint32Array | null = null
+  let applied = 0
+  for (const pair of pairsOf(matchers)) {
+    const list = listOf(index, indexId, pair)
+    if (list === null) continue
+    series = series === null ? list : inBoth(series, list)
+    if (series.length === 0) return none
+    applied++
+  }
+  return applied === matchers.length ? series : null
+}
+
+function inBoth(a: Uint32Array, b: Uint32Array): Uint32Array {
+  const count = intersect(a, b, common)
+  if (count === 0) return none
+  return count === a.length ? a : common.slice(0, count)
+}
+
+function pairsOf(matchers: readonly Matcher[]): readonly Pair[] {
+  if (last?.matchers === matchers) return last.pairs
+  const pairs = matchers
+    .filter(({ kind, value }) => kind === '=' && value !== '')
+    .map(({ name, value }) => {
+      const key = `${keyPart(name)}\xff${value}`
+      return { name, value, lists: byPair.get(key) ?? threadCaches.selections.keep<Lists>(byPair, key, new Map(), objectBytes) }
+    })
+  last = { matchers, pairs }
+  return pairs
+}
+
+function listOf(index: IndexReader, indexId: string, { name, value, lists }: Pair): Uint32Array | null {
+  const known = lists.get(indexId)
+  if (known !== undefined) return known
+
+  const { selections } = threadCaches
+  const offset = index.table.find(name, value)
+  if (offset === -1) return selections.keep(lists, indexId, none)
+  if (index.postingsCount(offset) > shortListMax) return selections.keep(lists, indexId, null)
+  const list = index.postings(offset)
+  return selections.keep(lists, indexId, list, objectBytes + list.byteLength)
+}
