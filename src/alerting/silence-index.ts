@@ -9,6 +9,9 @@ import type { Silence } from './shared-state.ts'
 
 type Entry = Readonly<{ id: string; matchers: readonly CompiledMatcher[]; lists: readonly (readonly [Map<string, Entry[]>, string])[] }>
 
+/** Shorter lists take so little time that their length does not matter. */
+const longList = 8
+
 export class SilenceIndex {
   readonly #entries = new Map<string, readonly Entry[]>()
   /** Label name → value → sets of matchers that require this value. */
@@ -67,13 +70,21 @@ export class SilenceIndex {
     return found
   }
 
-  /** Where a set of matchers is indexed: under the values of the matcher that has the fewest. */
+  /**
+   * Where a set of matchers is indexed: under the values of the matcher with the fewest and shortest lists. Thousands of acknowledgements
+   * may have the same `alertname`, and under that, each of their alerts would be tested against all of them.
+   */
   #places(matchers: readonly CompiledMatcher[]): [Map<string, Entry[]>, string][] {
     let best: CompiledMatcher | null = null
+    let bestCost = Infinity
     for (const matcher of matchers) {
       const { setMatches, isNegative, isEmptyMatch } = matcher
       if (setMatches === null || setMatches.length === 0 || isNegative || isEmptyMatch) continue
-      if (best === null || setMatches.length < best.setMatches!.length) best = matcher
+      const lists = this.#byValue.get(matcher.name)
+      const cost = setMatches.reduce((sum, value) => sum + 1 + Math.floor((lists?.get(value)?.length ?? 0) / longList), 0)
+      if (cost >= bestCost) continue
+      best = matcher
+      bestCost = cost
     }
     if (best === null) return [[this.#others, '']]
     let values = this.#byValue.get(best.name)

@@ -68,6 +68,18 @@ it.each([
   expect([found(), tested.mock.calls]).toEqual([[], [[2 * tests], [0]]])
 })
 
+it('an alert is tested against few of 3,000 acknowledgements with its name', () => {
+  const index = new SilenceIndex()
+  for (let n = 0; n < 3_000; n++)
+    index.put({ id: `${n}`, matcherSets: [[equals('alertname', 'Down'), equals('instance', `m${n}`), equals('job', 'node')]] })
+
+  for (const n of [0, 1_500, 2_999]) {
+    const tested = vi.fn()
+    expect([...index.matching(['alertname', 'Down', 'instance', `m${n}`, 'job', 'node'], tested)]).toEqual([`${n}`])
+    expect(tested.mock.calls[0][0]).toBeLessThan(20)
+  }
+})
+
 it.each([
   [0, 0],
   [2, 0.5],
