@@ -1,9 +1,14 @@
 import { nearNames } from '../../../protocols/http/similar-names.ts'
 
 const namesMax = 10
+/** Comparing two names takes time in proportion to the product of their lengths, so longer ones are left out. */
+const nameLengthMax = 256
 
 /** The names that a metric may have been given: those with nearly its spelling, and then those that only add or omit a few words. */
-export function renamedNames(name: string, names: readonly string[]): string[] {
+export function renamedNames(name: string, all: readonly string[]): string[] {
+  if (name.length > nameLengthMax) return []
+  const names = all.filter(({ length }) => length <= nameLengthMax)
+
   const words = wordsOf(name)
   const longest = [...words].reduce((a, b) => (b.length > a.length ? b : a), '')
   const reworded = names.filter((other) => {

@@ -49,6 +49,14 @@ it('suggests names with up to a sixth of the letters inserted, removed or change
   expect(nearNames('abcdefghijkl', [...far, ...near.slice(1), near[0]])).toEqual(near)
 })
 
+it.each([
+  { length: 256, suggestions: 1 },
+  { length: 257, suggestions: 0 },
+  { length: 20_000, suggestions: 0 },
+])('a name of $length characters gets $suggestions suggestions', ({ length, suggestions }) => {
+  expect(renamedNames('a'.padEnd(length, 'x'), ['b'.padEnd(length, 'x')])).toHaveLength(suggestions)
+})
+
 /** Checks the rule `missing` on a storage without series. @returns its empty selectors, and the number of reads. */
 async function checked({ lacks = [], readsRemote = false, minutes = 5, nativeAsClassic = false, hasSeries = () => false }) {
   const clock = simulatedClock(1.7e12)
