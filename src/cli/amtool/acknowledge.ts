@@ -2,6 +2,7 @@
 import { acknowledgementPath, type AcknowledgementRequest, type AcknowledgementResponse } from '../../../protocols/http/acknowledgements.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { labelsFromObject, printLabels } from '../../model/labels.ts'
+import { oneLine } from '../tool/terminal-text.ts'
 import { Refusal, type ListedAlert } from './client.ts'
 import { filtersOf } from './matchers.ts'
 import type { Session } from './session.ts'
@@ -24,13 +25,15 @@ export async function acknowledge(words: readonly string[], flags: AcknowledgeFl
     try {
       const result = flags.withdraw ? await client.delete(path) : await client.post<AcknowledgementResponse>(path, request)
       results.push({ labels, ...result })
-      if (!json)
-        io.print(`${title} ${result ? `is acknowledged by ${JSON.stringify(result.name)} until ${result.endsAt}` : 'is not acknowledged'}`)
+      const state = result ? `is acknowledged by ${JSON.stringify(result.name)} until ${result.endsAt}` : 'is not acknowledged'
+      if (!json) io.print(oneLine(`${title} ${state}`))
     } catch (thrown) {
       if (!(thrown instanceof Refusal) || thrown.status !== 404) throw thrown
-      io.printError(`${title}: ${thrown.message}. The alert has just ended, or this Alertmanager is not one of Promhive 0.5 or later.`)
+      io.printError(
+        `${title}: ${oneLine(thrown.message)}. The alert has just ended, or this Alertmanager is not one of Promhive 0.5 or later.`,
+      )
     }
   }
-  if (json) io.print(JSON.stringify(results))
+  if (json) io.print(oneLine(JSON.stringify(results)))
   return results.length === alerts.length
 }
