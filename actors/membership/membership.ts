@@ -6,6 +6,7 @@ import { DiskSpace } from '../../cluster/placement/disk-space.ts'
 import { planShards } from '../../cluster/placement/plan-shards.ts'
 import type { WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { ClockCheck } from './clock-check.ts'
+import type { FullNodes } from './full-nodes.ts'
 import type { FindOthers } from './lost-table.ts'
 import type { Fence } from './member-machine.ts'
 import { lostMs } from './timers.ts'
@@ -88,6 +89,7 @@ export interface Membership {
   readonly table: ClusterTable
   readonly work: WorkShare
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
+  readonly fullNodes: Pick<FullNodes, 'has' | 'hear' | 'isNatsRefusing'>
   /** Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the table. */
   readonly isPartitioned: boolean
   /** Whether this node is partitioned and may take over no work (unreached-nodes.ts), so that some may be left undone. */

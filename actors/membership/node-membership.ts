@@ -23,6 +23,7 @@ import { subjects } from '../../protocols/bus/subjects.ts'
 import { publish, serve, subscribe } from '../../cluster/messaging.ts'
 import { LifeCycle } from '../runtime/life-cycle.ts'
 import { withDraining, withRestored } from './drains.ts'
+import { FullNodes } from './full-nodes.ts'
 import { readEpoch, writeEpoch } from './identity.ts'
 import { isEstablished, memberMachine, needsNoAdmission, type Fence } from './member-machine.ts'
 import { scopedBus } from './scoped-bus.ts'
@@ -59,6 +60,7 @@ export class NodeMembership implements Membership {
   readonly number: NodeId
   readonly wasDrained: boolean
   readonly work: OwnWork
+  readonly fullNodes: FullNodes
   readonly clocks: Liveness['clocks']
   /** Reaches the nodes of this hive, and not those of another one with the same name. */
   readonly bus: Bus
@@ -114,6 +116,7 @@ export class NodeMembership implements Membership {
     this.#joinedRevision = this.table.revision
     this.bus = scopedBus(deps.bus, scopeOf(this.table))
     this.#unreached = new UnreachedNodes(deps.clock, deps.logger)
+    this.fullNodes = new FullNodes(number, deps.clock, deps.logger)
     this.#slow = new SlowNodes(this, deps.clock, deps.logger)
     localTable.isDiskSlow = () => this.#slow.report().slow === 'disk'
     this.#assigner = new WorkAssigner(this, {
@@ -121,6 +124,7 @@ export class NodeMembership implements Membership {
       clock: deps.clock,
       liveness: this.#liveness,
       unreached: this.#unreached,
+      full: this.fullNodes,
       sendHeartbeat: () => this.#sendHeartbeat(),
     })
     this.work = this.#assigner.work
@@ -451,6 +455,7 @@ export class NodeMembership implements Membership {
     if (this.fence !== null) return
     const disk = this.#diskReport()
     const scrapes = this.scrapeTroubleOf(this.number)
+    if (disk !== undefined) this.fullNodes.checkOwnDisk(disk.freeBytes)
     const heartbeat: Heartbeat & SentHeartbeat = {
       ...this.clocks.read(),
       ...this.#assigner.report(),
@@ -459,6 +464,7 @@ export class NodeMembership implements Membership {
       ...(disk !== undefined && { disk }),
       ...(scrapes !== undefined && { scrapes }),
       latency: this.#slow.report(),
+      ...(this.fullNodes.has(this.number) && { isFull: true }),
       firsts: this.#ledShards,
       revision: this.table.revision,
     }
@@ -472,6 +478,7 @@ export class NodeMembership implements Membership {
     if (number === this.number) this.noteEpoch(epoch ?? 0)
     // Ignore heartbeats of a superseded process: they do not show that the node's current process is alive.
     if ((epoch ?? Infinity) < (nodeOf(this.table, number)?.incarnation?.epoch ?? 0)) return
+    this.fullNodes.hear(number, heartbeat.isFull === true)
     this.#assigner.hear(heartbeat)
     this.#slow.hear(heartbeat)
     if (this.#life.state === 'joining' && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))

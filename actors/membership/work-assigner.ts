@@ -8,6 +8,7 @@ import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import { withFullKey, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import type { Heartbeat, SentHeartbeat } from '../../protocols/bus/heartbeat.ts'
+import type { FullNodes } from './full-nodes.ts'
 import { Inventories } from './inventories.ts'
 import type { Liveness } from './liveness.ts'
 import type { KnownWork, Membership } from './membership.ts'
@@ -23,6 +24,7 @@ type WorkAssignerDependencies = Readonly<{
   clock: Clock
   liveness: Liveness
   unreached: Pick<UnreachedNodes, 'has' | 'idleMs'>
+  full: Pick<FullNodes, 'has'>
   sendHeartbeat: () => void
 }>
 
@@ -94,15 +96,18 @@ export class WorkAssigner {
 
   /**
    * The nodes that take work. A node without a heartbeat so far is assumed to take work, unless this node receives no heartbeats at all.
+   * Nodes that can store nothing take it only if all are like that, so that alerting rules are still evaluated.
    */
   get #candidates(): NodeId[] {
     const takesWork = (node: NodeId): boolean => {
       const checksum = this.configurationOf(node)
       return this.works(node) && (checksum === undefined ? !this.#node.isPartitioned : checksum !== '')
     }
-    return currentNodes(this.#node.table)
+    const willing = currentNodes(this.#node.table)
       .filter(({ number }) => takesWork(number))
       .map(({ number }) => number)
+    const able = willing.filter((node) => !this.#deps.full.has(node))
+    return able.length > 0 ? able : willing
   }
 
   get #usesFullKeys(): boolean {
@@ -115,7 +120,10 @@ export class WorkAssigner {
 
   /** Makes the part of the next heartbeat that concerns work. */
   report(): Pick<Heartbeat & SentHeartbeat, 'checksum' | 'placesByLabels' | 'configuration' | 'unseen' | 'costs'> {
-    const { checksum, known } = this
+    const { known } = this
+    const { number } = this.#node
+    // Older releases know nothing of full nodes, but take over from one without a checksum
+    const checksum = this.#deps.full.has(number) && !this.#candidates.includes(number) ? '' : this.checksum
     const unseen = known.failingJobs()
     const nowMs = this.#deps.clock.monotonicMs()
     const own = nowMs - this.#reportedMs >= costsEveryMs ? known.costs?.() : undefined

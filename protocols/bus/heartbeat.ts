@@ -68,6 +68,8 @@ export type Heartbeat = ClockReading &
     idleMs?: number
     /** Missing while the process is starting. */
     disk?: DiskReport
+    /** See actors/membership/full-nodes.ts. */
+    isFull?: true
     /** Releases up to 0.5 omit it. */
     latency?: LatencyReport
   }>

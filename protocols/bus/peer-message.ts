@@ -84,6 +84,8 @@ export type PeerRequest =
 export type PeerView = Readonly<{
   /** Whether the node is partitioned from the NATS servers. */
   isCutOff: boolean
+  /** As in a heartbeat. */
+  isFull?: true
   /** The highest offset that a query may already have seen. */
   ends: readonly Offset[]
   /** The position of the node's replica: the first offset of its log and its last offset. Null if it has no replica. */

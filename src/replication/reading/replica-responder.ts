@@ -216,6 +216,7 @@ export class ReplicaResponder implements OwnReplicas {
     const found = await Promise.all(ends)
     return {
       isCutOff: isPartitioned,
+      ...(membership.fullNodes.has(membership.number) && { isFull: true }),
       ends: found.map(({ end }) => end),
       ...(here !== undefined && { here }),
       places: shards.map((shard) => workers.positionOf(shard)),

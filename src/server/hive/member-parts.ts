@@ -106,6 +106,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   const own = new ReplicaResponder({ ...deps, replicas })
   const holders: SeriesHolders = new HiveHolders({ membership, own, peers, clock })
   membership.findOthersBy?.(() => findOthers(membership, peers))
+  membership.fullNodes.isNatsRefusing = () => hiveLog.status.isDown || hiveLog.status.isFull
   const hints = new HintSender(deps)
   for (const shard of deps.outdated) replicas.renew(shard)
   const receiveBrought = broughtBlocksReceiver(fetcher, deps)
@@ -180,6 +181,8 @@ async function findOthers(membership: Membership, peers: Peers): ReturnType<Find
   )
   const found = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []))
   for (const { table } of found) if (table !== null) membership.learn(decodeTable(table))
+  for (const [i, view] of views.entries())
+    if (view.status === 'fulfilled') membership.fullNodes.hear(others[i]!.number, view.value.isFull === true)
   return {
     hearing: found.filter(({ isCutOff }) => !isCutOff).length,
     unresponsive: others.flatMap(({ number }, i) => (views[i]!.status === 'rejected' ? [number] : [])),

@@ -14,7 +14,7 @@ it.each([
 ])('the stream %s: %j is sure: %s', async (_, { end, isThere = true, written = 0, first = 1 }, isSure) => {
   const row = { ready: [2, 3], learning: [], ...(first > 1 && { logs: [{ first, base: 0 }] }) }
   const responder = new ReplicaResponder({
-    membership: { table: { rows: [row], revision: 1 }, isPartitioned: false },
+    membership: { table: { rows: [row], revision: 1 }, isPartitioned: false, fullNodes: new Set() },
     workers: { holds: () => false, isFollowing: () => true, positionOf: () => null },
     log: { isThere: async () => isThere },
     hiveLog: {

@@ -19,6 +19,7 @@ function node(rows, held, changes = {}) {
   const membership = {
     number: 1,
     isPartitioned: false,
+    fullNodes: new Set(),
     steadyMs: Infinity,
     unclaimedMs: () => Infinity,
     alive: [1, 2],

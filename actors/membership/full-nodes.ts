@@ -1,0 +1,52 @@
+// Tracks the nodes that can store no samples, because NATS accepts no records and their own disk has no room for the spool. Both happen at
+// once when a node shares its disk with the only NATS server. The table cannot change then, so each node leaves them out by itself.
+import type { Logger } from '../../src/base/logger.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Clock } from '../../src/ports/clock.ts'
+
+/** Room for the largest record, and for the announcements of its series. */
+const freeBytesMin = 2 << 20
+/** Whatever has filled a disk often takes the space that is freed, so work returns only when the room has lasted. */
+const recoveryMs = 30_000
+
+export class FullNodes {
+  /** Set when the storage is open. */
+  isNatsRefusing = (): boolean => false
+  readonly #own: NodeId
+  readonly #clock: Clock
+  readonly #logger: Logger
+  readonly #nodes = new Set<NodeId>()
+  #lastFullMs = -Infinity
+
+  constructor(own: NodeId, clock: Clock, logger: Logger) {
+    this.#own = own
+    this.#clock = clock
+    this.#logger = logger
+  }
+
+  has(node: NodeId): boolean {
+    return this.#nodes.has(node)
+  }
+
+  /** Notes what another node says of itself: in a heartbeat, or without NATS in a poll. */
+  hear(node: NodeId, isFull: boolean): void {
+    if (node === this.#own) return
+    if (isFull) this.#nodes.add(node)
+    else this.#nodes.delete(node)
+  }
+
+  /** Only room ends the state: a node without work writes nothing, and so would not notice whether NATS has recovered. */
+  checkOwnDisk(freeBytes: number): void {
+    const nowMs = this.#clock.monotonicMs()
+    const hasRoom = freeBytes >= freeBytesMin
+    if (!hasRoom) this.#lastFullMs = nowMs
+
+    if (!this.has(this.#own) && !hasRoom && this.isNatsRefusing()) {
+      this.#nodes.add(this.#own)
+      this.#logger.warn({ free_bytes: freeBytes }, 'The disk is full and NATS accepts no records: this node offers its work to others')
+    } else if (this.has(this.#own) && nowMs - this.#lastFullMs >= recoveryMs) {
+      this.#nodes.delete(this.#own)
+      this.#logger.info({}, 'The disk has room, and this node takes work again')
+    }
+  }
+}
