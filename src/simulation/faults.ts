@@ -61,7 +61,12 @@ const slowDown =
     return () => apply(0)
   }
 
+/** machine-faults.ts adds the faults of the machine's programs to the plan. */
+const ofMachine: Begin = () => () => {}
+
 const kinds = {
+  'a machine dies': ofMachine,
+  'a machine is cut off': ofMachine,
   'node crashes': restart,
   'node stands still': (world, { who }) => {
     const machine = world.machine(who)
@@ -269,8 +274,10 @@ export const absenceKinds: readonly FaultKind[] = [
 export const fencingKinds: readonly FaultKind[] = ['a node is cloned', 'a second hive is founded']
 /** Kinds in which a part is alive, but so slow that the hive should stop relying on it. They are drawn separately, too. */
 export const slowKinds: readonly FaultKind[] = ['node is far away', 'syncs of a node take seconds', 'a NATS server is slow']
+/** Kinds that hit a node together with its NATS server and Alertmanager. They have seeds of their own. */
+export const machineKinds: readonly FaultKind[] = ['a machine dies', 'a machine is cut off']
 const kindNames = (Object.keys(kinds) as FaultKind[]).filter(
-  (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds, ...slowKinds].includes(kind),
+  (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds, ...slowKinds, ...machineKinds].includes(kind),
 )
 export const aboutAlertmanagers: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other']
 
@@ -308,7 +315,8 @@ export function scheduleFaults(world: HiveWorld, faults: readonly Fault[]): void
   const open = new Map<string, { count: number; end: () => void }>()
   for (const fault of faults) {
     const { kind, atMs, forMs, who } = fault
-    const place = `${kind} ${who} ${kind === 'more nodes crash than there are copies' ? fault.other : fault.shard}`
+    const concernsOther = kind === 'more nodes crash than there are copies' || kind === 'node does not reach another'
+    const place = `${kind} ${who} ${concernsOther ? fault.other : fault.shard}`
     world.clock.after(atMs, () => {
       world.say(`---- ${printFault(fault)}`)
       const known = open.get(place) ?? { count: 0, end: () => {} }

@@ -10,11 +10,13 @@ import { alertmanagers, hosts } from './configuration.ts'
 import { scheduleExpectations } from './expectations.ts'
 import { absenceKinds, calm, nodeNames, printFault, scheduleFaults } from './faults.ts'
 import { HiveWorld } from './hive-world.ts'
+import { withFaultsOfPrograms } from './machine-faults.ts'
 import type { Mistake } from './mistakes.ts'
 import { watchOwners } from './owners.ts'
 import type { HivePlan } from './plan.ts'
 import { isExcused, judge } from './guarantees.ts'
 import { Receiver } from './receiver.ts'
+import { watchSurvivors } from './survivors.ts'
 import { clients, moreClients, Workload, type Broken } from './workload.ts'
 
 export type HiveLife = Readonly<{
@@ -41,7 +43,8 @@ export async function shrink(plan: HivePlan, mistake?: Mistake): Promise<HivePla
 }
 
 /** The same plan gives the same run. Never rejects: a simulation that cannot continue counts as a broken promise. */
-export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveLife> {
+export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<HiveLife> {
+  const plan = withFaultsOfPrograms(given)
   const rng = seededRng(plan.seed + 0x5eed)
   const world = new HiveWorld(rng.fork(), { ...plan, ...(mistake !== undefined && { mistake }) })
   calm(world)
@@ -73,12 +76,14 @@ export async function liveHive(plan: HivePlan, mistake?: Mistake): Promise<HiveL
       if (kind.includes('cut off') || (expectations !== undefined && absenceKinds.includes(kind))) workload.watch(who, atMs, atMs + forMs)
     const unmet = scheduleExpectations(world, workload, expectations ?? [])
     const shared = work === 'writes' ? [] : watchOwners(world, plan)
+    const ofSurvivors = watchSurvivors(world, workload, given)
     await world.clock.advance(plan.healedMs)
     world.say('---- everything has healed')
     await world.clock.advance(plan.endMs - plan.healedMs)
     workload.stop()
     bulk?.stop()
     appendAll(broken, shared)
+    appendAll(broken, ofSurvivors)
     for (const [{ statement, atMs }, problem] of unmet) broken.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
     appendAll(broken, [...workload.broken.filter((one) => !isExcused(plan, one)), ...(await judge(world, workload, plan, receiver, bulk))])
     await bulk?.checkAfterRestarts()

@@ -3,7 +3,7 @@ import { seededRng } from '../base/rng.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
 import type { Expectation } from './expectations.ts'
-import { aboutAlertmanagers, absenceKinds, drawFaults, fencingKinds, laterKinds, slowKinds, type Fault } from './faults.ts'
+import { aboutAlertmanagers, absenceKinds, drawFaults, fencingKinds, laterKinds, nodeNames, slowKinds, type Fault } from './faults.ts'
 import { countersOf } from './old-counters.ts'
 import type { Outage } from './workload.ts'
 
@@ -61,10 +61,15 @@ const slowShare = 0.1
 const embeddedEvery = 5
 /** In these seeds, each of three nodes has all shards, and so evaluates queries alone. */
 const threeReplicasEvery = 6
+const machinesEvery = 7
+const machinesSeed = 0x3ac1 * 2 ** 32
+/** Long enough for an outage to page, and then to be resolved. */
+const machineLostMs = 150_000
 
 /** @param hours virtual time with faults; default: about a minute, or three for some seeds. */
 export function planOf(seed: number, hours = 0): HivePlan {
   if (hours > 0) return planOfLength(seed, hours * 3_600_000)
+  if (seed % machinesEvery === 0) return machinesPlan(seed)
   const usual = seededRng(seed + absencesSeed).chance(absencesShare) ? absencesPlan(seed) : planOfLength(seed)
   const base = seededRng(seed + slowSeed).chance(slowShare) ? withSlowPart(usual) : usual
   const replicas = seed % threeReplicasEvery === 0 ? 3 : 2
@@ -163,6 +168,48 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
     ],
     healedMs,
     endMs: healedMs + (laterCount > 0 || isFencing ? longQuietMs : quietMs),
+  }
+}
+
+/** Whole machines fail in a hive of two or three. Meanwhile one outage ends, another begins and ends, and a third lasts. */
+export function machinesPlan(seed: number): HivePlan {
+  const rng = seededRng(seed + machinesSeed)
+  const nodes = nodeNames.slice(0, 2 + rng.below(2))
+  const replicas = rng.chance(0.7) ? nodes.length : 2
+  const lostMs = 50_000 + rng.below(10_000)
+  const healedMs = lostMs + machineLostMs
+
+  const lose = (machine: number, atMs: number): Fault => ({
+    kind: rng.chance(0.6) ? 'a machine dies' : 'a machine is cut off',
+    atMs,
+    forMs: healedMs - atMs - rng.below(5_000),
+    who: nodes[machine % nodes.length]!,
+    other: '',
+    shard: 0,
+    degree: rng.next(),
+  })
+  const first = rng.below(nodes.length)
+  const faults = [lose(first, lostMs)]
+  if (replicas === 3 && rng.chance(0.5)) faults.push({ ...lose(first + 1, lostMs + rng.below(15_000)), kind: 'a machine dies' })
+
+  const outageMs = lostMs + rng.below(15_000)
+  return {
+    seed,
+    nodes,
+    replicas,
+    shards: rng.chance(0.5) ? 1 : 4,
+    chunkRangeMs: 240_000,
+    // The third machine has no separate Alertmanager
+    isEmbedded: faults.length > 1 || rng.chance(0.5),
+    faults,
+    outages: [
+      { host: hosts[0], fromMs: firstFaultMs, toMs: lostMs + rng.below(30_000) },
+      { host: hosts[1], fromMs: firstFaultMs + rng.below(60_000), toMs: Infinity },
+      { host: hosts[2], fromMs: outageMs, toMs: outageMs + 70_000 },
+    ],
+    healedMs,
+    endMs: healedMs + longQuietMs,
+    ...countersOf(seed),
   }
 }
 

@@ -15,6 +15,8 @@ import type { Outage } from './workload.ts'
 
 /** The statement that begins each kind of fault, and the one that ends it. Faults without an end take the option `for=DURATION`. */
 const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]>> = {
+  'a machine dies': ['crash machine WHO', 'start machine WHO'],
+  'a machine is cut off': ['isolate machine WHO', 'reconnect machine WHO'],
   'node crashes': ['crash WHO', 'start WHO'],
   'more nodes crash than there are copies': ['crash WHO OTHER', 'start WHO OTHER'],
   'node stands still': ['suspend WHO', 'resume WHO'],
@@ -128,11 +130,13 @@ class Script {
       isSending: wanted.includes('remote write'),
       ...read<HivePlan>(options, {
         shards: (text) => ({ shards: numberOf(text) }),
+        replicas: (text) => ({ replicas: numberOf(text) }),
         blocks: (text) => ({ chunkRangeMs: durationOf(text) }),
         snapshots: (text) => ({ snapshotEveryMs: durationOf(text) }),
       }),
     }
-    const { shards, chunkRangeMs, snapshotEveryMs } = this.#start
+    const { shards, chunkRangeMs, snapshotEveryMs, replicas = 2 } = this.#start
+    if (![1, 2, 3].includes(replicas)) throw new Error('replicas must be 1, 2 or 3')
     if (shards < 1 || shards > 256 || !Number.isInteger(Math.log2(shards))) throw new Error('shards must be a power of two up to 256')
     if (chunkRangeMs === 0 || snapshotEveryMs === 0) throw new Error('durations must be above 0')
   }
@@ -247,7 +251,7 @@ export function printScript(plan: HivePlan): string {
     events.push({ atMs, text: fill(begin, fault) + options.join('') })
     if (end !== undefined) events.push({ atMs: atMs + forMs, text: fill(end, fault) })
   }
-  const { nodes = nodeNames, work = 'alerts', isSending = false, shards, chunkRangeMs, snapshotEveryMs, endMs } = plan
+  const { nodes = nodeNames, work = 'alerts', isSending = false, replicas = 2, shards, chunkRangeMs, snapshotEveryMs, endMs } = plan
   const parts = [
     ...(work === 'writes' ? [] : [plan.isEmbedded === true ? 'embedded alerts' : work]),
     ...(isSending ? ['remote write'] : []),
@@ -255,6 +259,7 @@ export function printScript(plan: HivePlan): string {
   const snapshots = snapshotEveryMs === undefined ? '' : ` snapshots=${snapshotEveryMs / 1000}s`
   let text = `start ${nodes.join(' ')}${parts.length > 0 ? ` with ${parts.join(' and ')}` : ''}`
   text += ` shards=${shards} blocks=${chunkRangeMs / 1000}s${snapshots}`
+  if (replicas !== 2) text += ` replicas=${replicas}`
   let nowMs = firstFaultMs
   for (const event of [...events.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs), { atMs: endMs, text: '' }]) {
     text += `${event.atMs > nowMs ? `; advance ${(event.atMs - nowMs) / 1000}s` : ''}\n${event.text}`

@@ -64,6 +64,7 @@ describe('the language', () => {
     ['start a b c; crash x', 'there is no node x'],
     ['start a b c; stall the stream of shard 4', 'there is no shard 4'],
     ['start a b c shards=3', 'a power of two'],
+    ['start a b c replicas=4', 'replicas must be 1, 2 or 3'],
     ['start a b c blocks=0s', 'must be above 0'],
     ['# one\nstart a b c\n=== two\nstart a b', 'line 2: a script must follow'],
   ])('refuses %j', (text, message) => expect(() => parseScripts(text)).toThrow(message))

@@ -31,7 +31,10 @@ type EventKind = {
   seconds: [number, number]
   /** Time that is inserted in its middle, in which no host changes. */
   insertedMs?: number
-  only?: 'hive' | 'lone'
+  /** `machines`: a hive whose two or three machines each have all shards, and also run NATS. */
+  only?: 'hive' | 'lone' | 'machines'
+  /** Such an event could leave a node without some shards. */
+  changesMembers?: boolean
   /** Whether it may also happen during another event. */
   overlaps?: boolean
   /** Begins the event, and returns a function that ends it. */
@@ -47,6 +50,8 @@ const discoveryMs = 5_000
 const staggerMs = 4_500
 /** A node counts as dead after five seconds. Then its work is assigned, and its shards get new leaders. */
 const takeoverMs = 8_000
+/** NATS elects new leaders within this time. Without NATS, nodes need less to notice that, and to poll each other. */
+const electionMs = 9_000
 /** The default of --cluster.peer-timeout. It is also how long a node that starts waits for the state of the others. */
 const peerTimeoutMs = 15_000
 /** The longest pause between two attempts to notify, which is also the least time after which a flush is given up. */
@@ -55,6 +60,7 @@ export const retryMs = 10_000
 const stepsMs = [600_000, 100_000]
 /** The age of the copy when its server is stopped. */
 const copyAgeMs = 60_000
+const powerCutMs = 30_000
 
 const span = (kind: Allowance['kind'], fromMs: number, toMs = fromMs): Allowance => ({ kind, fromMs, toMs })
 
@@ -76,6 +82,28 @@ function absence({ fromMs, toMs, isSecond }: PagingEvent): Allowance[] {
 
 const killed = (event: PagingEvent, shape: Shape) => [...downtime(event, shape), span('abrupt', event.fromMs)]
 const lost = (event: PagingEvent) => [...absence(event), span('abrupt', event.fromMs)]
+
+/** Only the takeover is excused, however long the machines stay dead. A survivor that is still recovering may have no in-sync replica. */
+function survival(event: PagingEvent): Allowance[] {
+  const { fromMs, toMs, isSecond } = event
+  return [...lost(event), isSecond ? span('crippled', fromMs, toMs) : span('gap', fromMs, fromMs + electionMs + takeoverMs)]
+}
+
+/** Kills nodes with their Alertmanagers and NATS servers. NATS runs on the first of two machines, or on all three. */
+function killMachines(site: Site, names: string[]) {
+  const { nats, shards } = site.world
+  const servers = site.names.length < 3 ? site.names.slice(0, 1) : site.names
+  const lostServers = servers.filter((name) => names.includes(name)).length
+
+  site.kill(names)
+  if (2 * lostServers > servers.length) nats.setDown(true)
+  else if (lostServers > 0) for (const stream of [null, ...Array(shards).keys()]) nats.loseLeader(stream, electionMs)
+
+  return () => {
+    nats.setDown(false)
+    site.start(names)
+  }
+}
 
 function stop({ world }: Site, names: string[]) {
   const stopped = Promise.all(names.map((name) => world.stopNode(name).then((wasRunning) => wasRunning || world.crash(name))))
@@ -168,6 +196,7 @@ export const eventKinds = {
     allowances: (event) => lost({ ...event, fromMs: event.fromMs + copyAgeMs, isSecond: false }),
   },
   'a node joins': {
+    changesMembers: true,
     only: 'hive',
     seconds: [10, 10],
     begin: ({ site }) => {
@@ -178,12 +207,14 @@ export const eventKinds = {
     allowances: ({ fromMs }) => [span('move', fromMs, fromMs + discoveryMs + takeoverMs)],
   },
   'a node is drained': {
+    changesMembers: true,
     only: 'hive',
     seconds: [30, 30],
     begin: ({ site }, node) => (drain(site, node) ? () => site.kill([node]) : undefined),
     allowances: ({ fromMs, toMs }) => [span('move', fromMs, toMs), span('mute', fromMs, toMs)],
   },
   'a node is drained, freezes and returns': {
+    changesMembers: true,
     only: 'hive',
     seconds: [120, 200],
     begin: (stage, node) => {
@@ -214,6 +245,30 @@ export const eventKinds = {
       ...killed(event, shape).filter(({ kind }) => kind !== 'down'),
       span('crippled', event.fromMs, event.toMs),
     ],
+  },
+  'the machine of a node dies': {
+    only: 'machines',
+    seconds: [60, 420],
+    begin: ({ site }, node) => killMachines(site, [node]),
+    allowances: survival,
+  },
+  'only the machine of one node survives': {
+    only: 'machines',
+    seconds: [60, 420],
+    begin: ({ site }, survivor) => killMachines(site, site.names.toSpliced(site.names.indexOf(survivor), 1)),
+    allowances: survival,
+  },
+  'only one node returns after a power cut': {
+    only: 'machines',
+    seconds: [120, 420],
+    begin: ({ site }, survivor) => {
+      site.world.clock.after(powerCutMs, () => site.start([survivor]))
+      return killMachines(site, site.names)
+    },
+    allowances: (event, shape) => {
+      const backMs = event.fromMs + powerCutMs
+      return [...killed({ ...event, toMs: backMs }, shape), ...survival({ ...event, fromMs: backMs })]
+    },
   },
   'a disk is full': {
     seconds: [3, 15],

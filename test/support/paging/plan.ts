@@ -7,6 +7,8 @@ export type PagingPlan = {
   seed: number
   isHive: boolean
   isSeparate: boolean
+  /** Given in hives in which whole machines fail. Each of them has all shards. */
+  names?: string[]
   intervalMs: number
   groupIntervalMs: number
   slowPagerMs: number
@@ -22,29 +24,54 @@ const lastEventMs = 480_000
 const quietMs = 240_000
 /** An event that follows within this time meets the recovery from the previous one. */
 const recoveryMs = 20_000
+const machinesEvery = 5
 
 const between = (rng: Rng, least: number, most: number) => Math.round(least + rng.next() * (most - least))
 const oneOf = <T>(rng: Rng, choices: readonly T[]) => choices[rng.below(choices.length)]
 
 export function planOf(seed: number): PagingPlan {
   const rng = seededRng(seed)
-  const [isHive, isSeparate, intervalMs] = [rng.chance(0.55), rng.chance(0.3), oneOf(rng, [10_000, 15_000])]
+  const hasMachines = seed % machinesEvery === 0
+  const isHive = rng.chance(0.55) || hasMachines
+  const isSeparate = rng.chance(0.3) && !hasMachines
+  const intervalMs = oneOf(rng, [10_000, 15_000])
   // A receiver that is slower than the group interval, and than ten seconds, times out in any Alertmanager
   const [groupIntervalMs, slowPagerMs] = rng.chance(0.25) ? [30_000, 20_000] : [5_000, 4_000]
-  const events = drawEvents(rng.fork(), isHive)
+  const events = drawEvents(rng.fork(), kindsFor(isHive, hasMachines))
   const endMs = Math.max(...events.map(({ toMs }) => toMs)) + quietMs
   const outages = drawOutages(rng.fork(), intervalMs, groupIntervalMs, endMs)
+  const names = hasMachines ? ['a', 'b', 'c'].slice(0, 2 + rng.below(2)) : undefined
 
   // Long absences are inserted last, so that hosts change as often around them as at other times
   const insertions = events.map(({ kind, toMs }) => ({ atMs: toMs - 5_000, byMs: eventKinds[kind]['insertedMs'] ?? 0 }))
   const shift = (ms: number) => insertions.reduce((sum, { atMs, byMs }) => sum + (atMs < ms ? byMs : 0), ms)
   const shifted = <T extends Span>(spans: T[]) => spans.map((one) => ({ ...one, fromMs: shift(one.fromMs), toMs: shift(one.toMs) }))
   for (const cause of causes) outages[cause] = shifted(outages[cause])
-  return { seed, isHive, isSeparate, intervalMs, groupIntervalMs, slowPagerMs, events: shifted(events), outages, endMs: shift(endMs) }
+  return {
+    seed,
+    isHive,
+    isSeparate,
+    names,
+    intervalMs,
+    groupIntervalMs,
+    slowPagerMs,
+    events: shifted(events),
+    outages,
+    endMs: shift(endMs),
+  }
 }
 
-function drawEvents(rng: Rng, isHive: boolean): PagingEvent[] {
-  const kinds = Object.keys(eventKinds).filter((kind) => eventKinds[kind].only !== (isHive ? 'lone' : 'hive'))
+function kindsFor(isHive: boolean, hasMachines: boolean): string[] {
+  return Object.keys(eventKinds).filter((kind) => {
+    const { only, changesMembers } = eventKinds[kind]
+    if (hasMachines) return only !== 'lone' && !changesMembers
+    return only === undefined || only === (isHive ? 'hive' : 'lone')
+  })
+}
+
+/** Where machines can fail, the first event is such a failure. */
+function drawEvents(rng: Rng, kinds: string[]): PagingEvent[] {
+  const ofMachines = kinds.filter((kind) => eventKinds[kind].only === 'machines')
   const draw = (among: string[], fromMs: number, isSecond: boolean) => {
     const kind = oneOf(rng, among)
     const [least, most] = eventKinds[kind].seconds
@@ -53,7 +80,7 @@ function drawEvents(rng: Rng, isHive: boolean): PagingEvent[] {
   const events: PagingEvent[] = []
   let isSecond = false
   for (let atMs = firstEventMs + rng.below(60_000); atMs < lastEventMs;) {
-    const event = draw(kinds, atMs, isSecond)
+    const event = draw(events.length === 0 && ofMachines.length > 0 ? ofMachines : kinds, atMs, isSecond)
     events.push(event)
     if (event.toMs > atMs && rng.chance(0.2)) {
       const instant = kinds.filter((kind) => eventKinds[kind].overlaps && eventKinds[kind].seconds[1] === 0)

@@ -15,7 +15,8 @@ export async function run(plan: PagingPlan): Promise<PagingRun> {
   const edits = { annotations: 0, files: 0, groups: 0 }
   const { groups, jobs } = shippedRules(plan.seed, () => site.nowMs)
   const rules = () => ({ ...rulesOf(plan.intervalMs, edits), '/shipped.yml': groups })
-  const site: Site = new Site({ ...plan, hosts: hostsOf(plan.outages, () => site.nowMs), jobs, rules: rules() })
+  const replicas = plan.names?.length ?? 2
+  const site: Site = new Site({ ...plan, world: { replicas }, hosts: hostsOf(plan.outages, () => site.nowMs), jobs, rules: rules() })
   const { world, pages, heartbeatsMs } = site
   const stage: Stage = {
     site,
@@ -77,7 +78,8 @@ export function timeline({ plan, problems, observed: { pages }, log }: PagingRun
       .map(({ atMs, alert, status, from }): [number, string] => [atMs, `    pager: ${alert} ${status}, from ${from}`]),
     ...problems.map(({ atMs, alert, text }): [number, string] => [atMs, `PROBLEM with ${alert}: ${text}`]),
   ]
-  const site = `${plan.isHive ? 'a hive' : 'a lone server'} with ${plan.isSeparate ? 'a separate' : 'the embedded'} Alertmanager`
+  const hive = plan.names === undefined ? 'a hive' : `a hive on ${plan.names.length} machines`
+  const site = `${plan.isHive ? hive : 'a lone server'} with ${plan.isSeparate ? 'a separate' : 'the embedded'} Alertmanager`
   return [
     `seed ${plan.seed}: ${site}, intervals of ${plan.intervalMs / 1000} s, group_interval ${plan.groupIntervalMs / 1000} s`,
     ...lines

@@ -1,0 +1,62 @@
+// Faults of whole machines, as the faults of the programs on them. Those who have two or three machines install a hive like this:
+//
+//   two machines     a: node, Alertmanager, NATS     b: node, Alertmanager
+//   three machines   a: node, Alertmanager, NATS     b: node, Alertmanager, NATS     c: node, NATS
+import { alertmanagers } from './configuration.ts'
+import { machineKinds, nodeNames, type Fault } from './faults.ts'
+import type { HivePlan } from './plan.ts'
+
+/** NATS elects a new leader after four to nine seconds. */
+const electionMs = (degree: number): number => Math.round(4_000 + degree * 5_000)
+
+/** Adds the faults of nodes, NATS servers and Alertmanagers that follow from those of their machines. */
+export function withFaultsOfPrograms(plan: HivePlan): HivePlan {
+  const ofMachines = plan.faults.filter(({ kind }) => machineKinds.includes(kind))
+  const ofPrograms = ofMachines.flatMap((fault, i) => [
+    ofNode(plan, fault),
+    ...ofNats(plan, fault, ofMachines.slice(0, i)),
+    ...ofAlertmanagers(plan, fault),
+  ])
+  return { ...plan, faults: [...plan.faults, ...ofPrograms] }
+}
+
+function ofNode({ nodes = nodeNames }: HivePlan, fault: Fault): Fault {
+  if (fault.kind === 'a machine dies') return { ...fault, kind: 'node crashes' }
+  if (nodes.length > 2) return { ...fault, kind: 'node is cut off together with its NATS server' }
+
+  // Whichever of two machines is cut off, the first keeps NATS
+  return { ...fault, kind: 'node is cut off from everyone', who: nodes.at(-1)! }
+}
+
+function ofNats({ nodes = nodeNames, shards }: HivePlan, fault: Fault, earlier: readonly Fault[]): Fault[] {
+  const servers = nodes.slice(0, nodes.length > 2 ? 3 : 1)
+  const server = servers.indexOf(fault.who)
+  if (server < 0) return []
+  if (servers.length === 1) return fault.kind === 'a machine dies' ? [{ ...fault, kind: 'NATS is away' }] : []
+
+  const forMs = electionMs(fault.degree)
+  const ledShards = Array.from({ length: shards }, (_, shard) => shard).filter((shard) => shard % servers.length === server)
+  const faults = ledShards.map((shard): Fault => ({ ...fault, kind: 'a stream has no leader', shard, forMs }))
+  if (server === 0) faults.push({ ...fault, kind: 'the table has no leader', forMs })
+
+  // There is no quorum while a second server is lost
+  for (const other of earlier.filter(({ who }) => who !== fault.who && servers.includes(who))) {
+    const overlapMs = Math.min(fault.forMs, other.atMs + other.forMs - fault.atMs)
+    if (overlapMs > 0) faults.push({ ...fault, kind: 'NATS is away', forMs: overlapMs })
+  }
+  return faults
+}
+
+function ofAlertmanagers({ nodes = nodeNames, work = 'alerts', isEmbedded = false }: HivePlan, fault: Fault): Fault[] {
+  if (work !== 'alerts' || isEmbedded) return []
+  const own = alertmanagers[nodes.indexOf(fault.who)]
+  if (fault.kind === 'a machine dies') return own === undefined ? [] : [{ ...fault, kind: 'an Alertmanager crashes', who: own }]
+
+  const faults = nodes.flatMap((who) => {
+    const acrossTheCut = alertmanagers.filter((host) => (host === own) !== (who === fault.who))
+    return acrossTheCut.map((host): Fault => ({ ...fault, kind: 'node does not reach another', who, other: `${host}:9093` }))
+  })
+  const [who, other] = alertmanagers
+  if (own !== undefined) faults.push({ ...fault, kind: 'Alertmanagers do not hear each other', who, other, degree: 0 })
+  return faults
+}

@@ -1,0 +1,95 @@
+// Checks that the machines that survive others scrape, record, page and resolve, as the survivor of an HA pair does.
+// The general checks excuse much while nodes and NATS fail together. These excuse nothing, so they apply where only machines fail.
+import { appendAll } from '../base/append-all.ts'
+import { Cancel } from '../base/cancel.ts'
+import { alertmanagers, evaluationMs, hosts, intervalMs, ruleSeries } from './configuration.ts'
+import { machineKinds, nodeNames } from './faults.ts'
+import type { HiveWorld } from './hive-world.ts'
+import type { HivePlan } from './plan.ts'
+import type { Broken, Call, Workload } from './workload.ts'
+
+/** A time in which the same machines are lost, and the others have a replica of every shard. */
+type Survival = Readonly<{ fromMs: number; toMs: number; survivors: readonly string[] }>
+
+const takeoverMs = 12_000
+const groupIntervalMs = 5_000
+/** How much later than a pair a hive may notify. */
+const laterMs = 30_000
+/** A pair needs a scrape, an evaluation, for a page another one because of `for`, and a flush of the group. */
+const notifiedMs = {
+  firing: intervalMs + 2 * evaluationMs + groupIntervalMs + laterMs,
+  resolved: intervalMs + evaluationMs + groupIntervalMs + laterMs,
+}
+
+/** Returns the broken promises, which grow as time passes. */
+export function watchSurvivors(world: HiveWorld, workload: Workload, plan: HivePlan): readonly Broken[] {
+  const broken: Broken[] = []
+  const check = async (survival: Survival, atMs: number): Promise<void> => {
+    const problems = [
+      ...checkScrapes(workload, atMs),
+      ...checkPages(workload, plan, survival, atMs),
+      ...(await checkRules(world, survival)),
+    ]
+    const context = `at ${atMs / 1000}, with only ${survival.survivors.join(' and ')} left`
+    if (broken.length === 0)
+      appendAll(
+        broken,
+        problems.map((problem) => ({ promise: `${context}, ${problem}`, atMs })),
+      )
+  }
+
+  for (const survival of survivalsOf(plan)) {
+    const firstMs = survival.fromMs + takeoverMs + evaluationMs
+    for (let atMs = firstMs; atMs < survival.toMs; atMs += intervalMs) world.clock.after(atMs, () => void check(survival, atMs))
+  }
+  return broken
+}
+
+function survivalsOf({ faults, nodes = nodeNames, replicas = 2, work }: HivePlan): Survival[] {
+  if (work === 'writes' || faults.some(({ kind }) => !machineKinds.includes(kind))) return []
+
+  const changesMs = faults.flatMap(({ atMs, forMs }) => [atMs, atMs + forMs]).sort((a, b) => a - b)
+  return changesMs.slice(1).flatMap((toMs, i) => {
+    const fromMs = changesMs[i]!
+    const lost = faults.filter(({ atMs, forMs }) => atMs <= fromMs && fromMs < atMs + forMs).map(({ who }) => who)
+    const survivors = nodes.filter((name) => !lost.includes(name))
+    const hasAllShards = lost.length < Math.min(replicas, nodes.length)
+    return lost.length > 0 && hasAllShards ? [{ fromMs, toMs, survivors }] : []
+  })
+}
+
+function checkScrapes({ scrapes }: Workload, atMs: number): string[] {
+  const unscraped = hosts.filter((host) => (scrapes.get(host)!.at(-1)?.atMs ?? 0) < atMs - 2 * intervalMs)
+  return unscraped.map((host) => `${host} is not scraped`)
+}
+
+async function checkRules(world: HiveWorld, { survivors }: Survival): Promise<string[]> {
+  const node = world.node(survivors[0]!)
+  if (node === null) return [`${survivors[0]} does not serve`]
+
+  const nowMs = world.clock.nowMs()
+  const problems: string[] = []
+  for (const name of ruleSeries) {
+    const query = `last_over_time(${name}[${2 * evaluationMs}ms])`
+    const result = await node.roles.queries.ruleQuery(query, nowMs, new Cancel()).catch(() => null)
+    if (result === null || result.values.length === 0) problems.push(`rule ${name} has no recent result`)
+  }
+  return problems
+}
+
+function checkPages({ calls }: Workload, plan: HivePlan, { fromMs, survivors }: Survival, atMs: number): string[] {
+  const { outages, nodes = nodeNames, work = 'alerts', isEmbedded = false } = plan
+  const hasAlertmanager = isEmbedded || nodes.slice(0, alertmanagers.length).some((name) => survivors.includes(name))
+  if (work !== 'alerts' || !hasAlertmanager) return []
+
+  return hosts.flatMap((host) => {
+    const outage = outages.findLast((one) => one.host === host && one.fromMs <= atMs)
+    if (outage === undefined) return []
+
+    const status: Call['status'] = atMs < outage.toMs ? 'firing' : 'resolved'
+    const changedMs = status === 'firing' ? outage.fromMs : outage.toMs
+    const isDue = atMs > Math.max(changedMs, fromMs) + notifiedMs[status]
+    const shown = calls.findLast(({ instance }) => instance === host)?.status ?? 'resolved'
+    return isDue && shown !== status ? [`the pager does not show ${host} as ${status}, which it is since ${changedMs / 1000}`] : []
+  })
+}
