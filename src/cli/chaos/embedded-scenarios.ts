@@ -2,11 +2,12 @@
 // Hosts with odd numbers are paged by the saved routes of a team, the others by the configuration file.
 import { hasSilence, silenceHost } from './alertmanager-api.ts'
 import { until } from './catch-up.ts'
+import { machineScenarios } from './machine-scenarios.ts'
 import { natsScenarios } from './nats-scenarios.ts'
 import { nodeScenarios } from './node-scenarios.ts'
 import type { Scenario } from './scenario.ts'
 
-const repeated = ['node-killed', 'node-paused', 'join-and-drain', 'nats-minority', 'one-way']
+const repeated = ['node-killed', 'node-paused', 'join-and-drain', 'nats-minority', 'one-way', 'survivor-of-two']
 const silencedHost = 'h3'
 const silenceMsMax = 30_000
 
@@ -32,6 +33,6 @@ function embedded(scenario: Scenario): Scenario {
   }
 }
 
-export const embeddedScenarios: readonly Scenario[] = [...nodeScenarios, ...natsScenarios]
+export const embeddedScenarios: readonly Scenario[] = [...nodeScenarios, ...natsScenarios, ...machineScenarios]
   .filter(({ name }) => repeated.includes(name))
   .map(embedded)

@@ -26,6 +26,8 @@ export type Needs = Readonly<{
   natsServers: number
   nodes: number
   alertmanagers: number
+  /** Of each shard. Default: 2. */
+  replicas?: number
   /** Whether each node runs its embedded Alertmanager, in which a team has saved routes. */
   embedsAlertmanagers?: true
   /** Another program that replaces the last Alertmanager. */
@@ -127,6 +129,7 @@ export class Installation {
         `--cluster.name=${name}`,
         `--cluster.address=http://127.0.0.1:${door}`,
         '--cluster.shards=4',
+        `--cluster.replicas=${this.#needs.replicas ?? 2}`,
         '--storage.workers=1',
         '--web.enable-remote-write-receiver',
         '--web.enable-admin-api',

@@ -1,6 +1,7 @@
 // All scenarios, in the order in which they run.
 import { alertScenarios } from './alert-scenarios.ts'
 import { embeddedScenarios } from './embedded-scenarios.ts'
+import { machineScenarios } from './machine-scenarios.ts'
 import { movedNatsScenarios } from './moved-nats-scenarios.ts'
 import { natsScenarios } from './nats-scenarios.ts'
 import { nodeScenarios } from './node-scenarios.ts'
@@ -21,6 +22,7 @@ export const scenarios: readonly Scenario[] = [
   },
   ...nodeScenarios,
   ...natsScenarios,
+  ...machineScenarios,
   ...slowScenarios,
   ...movedNatsScenarios,
   ...alertScenarios,

@@ -1,0 +1,85 @@
+// Scenarios in which whole machines fail. The first machine runs n1, s1 and a1, and so on, as far as there are such programs.
+// The survivors must record, page and resolve before the others return, as the survivor of an HA pair does.
+import { messageOf } from '../../base/errors.ts'
+import { until } from './catch-up.ts'
+import { ruleSeries } from './configuration.ts'
+import { hostNames } from './hosts.ts'
+import type { Installation } from './installation.ts'
+import { values } from './node-api.ts'
+import { whole } from './node-scenarios.ts'
+import type { Program } from './program.ts'
+import type { Scenario, Stage } from './scenario.ts'
+
+/** A pair needs up to 15 s with this configuration, and a hive may be 30 s later. */
+const notifiedMsMax = 45_000
+const failingHost = 'h2'
+const twoMachines = { natsServers: 1, nodes: 2, alertmanagers: 2 } as const
+
+function programsOn({ natsServers, nodes, alertmanagers }: Installation, machine: number): Program[] {
+  return [natsServers, nodes, alertmanagers].flatMap((programs) => programs[machine - 1] ?? [])
+}
+
+/** Lets an outage begin and end. The second machine survives in all scenarios. */
+async function checkSurvivor({ installation: { hosts, pager, nodes }, report }: Stage): Promise<void> {
+  const expect = (what: string, check: () => Promise<boolean>): Promise<void> =>
+    until(`the survivor ${what}`, notifiedMsMax, check).catch((thrown: unknown) => report(messageOf(thrown)))
+  const isRecorded = async (): Promise<boolean> => (await values(nodes[1]!.url, ruleSeries))[0] === hostNames.length - hosts.down.size
+
+  hosts.down.add(failingHost)
+  await Promise.all([expect('pages', async () => pager.last(failingHost) === 'firing'), expect('records a sum', isRecorded)])
+
+  hosts.down.delete(failingHost)
+  await expect('resolves', async () => pager.last(failingHost) === 'resolved')
+}
+
+function kill(...machines: readonly number[]): Scenario['run'] {
+  return async (stage) => {
+    const programs = machines.flatMap((machine) => programsOn(stage.installation, machine))
+
+    await Promise.all(programs.map((program) => program.kill()))
+    await Promise.all([stage.wait(), checkSurvivor(stage)])
+    await Promise.all(programs.map((program) => program.start()))
+  }
+}
+
+export const machineScenarios: readonly Scenario[] = [
+  {
+    name: 'machine-killed',
+    about: 'one of three machines dies with its node, nats-server and Alertmanager',
+    needs: whole,
+    seconds: 30,
+    run: kill(1),
+  },
+  {
+    name: 'survivor-of-two',
+    about: 'one of two machines dies with its node, Alertmanager and the only nats-server',
+    needs: twoMachines,
+    seconds: 30,
+    run: kill(1),
+  },
+  {
+    name: 'survivor-of-three',
+    about: 'two of three machines die, and the third has a replica of every shard',
+    needs: { ...whole, replicas: 3 },
+    seconds: 30,
+    run: kill(1, 3),
+  },
+  {
+    name: 'two-machines-apart',
+    about: 'two machines are cut off from each other, and both do all the work',
+    needs: twoMachines,
+    seconds: 30,
+    // Each side sends two pages and a resolution
+    limits: { doublePages: 3 },
+    async run(stage) {
+      const { installation, timeline } = stage
+      const namesOn = (machine: number): string[] => programsOn(installation, machine).map(({ name }) => name)
+
+      const over = timeline.begin('network', 'the machines are apart')
+      const mend = installation.network.split(namesOn(1), namesOn(2))
+      await Promise.all([stage.wait(), checkSurvivor(stage)])
+      mend()
+      over()
+    },
+  },
+]
