@@ -24,7 +24,7 @@ describe.skipIf(missing !== '')(`a hive pages whenever a pair does ${missing}`, 
     const deployment = withSeparateNats([`--cluster.shards=${shards}`, `--cluster.replicas=${replicas}`])
     const shape: Shape = { name, machines, deployment }
 
-    const needAllShards = [events.senderReachesOneSide(2), events.bothSidesRecord, events.returnsAlone(2, machines)]
+    const needAllShards = [events.senderReachesOneSide(2), events.bothSidesRecord, events.returnsAlone(2)]
     const inTurn = selected(shape, events.eachMachineInTurn(machines))
     const withSender = selected(shape, [
       events.natsReturnsEmpty,

@@ -24,7 +24,7 @@ const recoveryMsMax = 180_000
 const quietMs = 10_000
 
 export async function compareDuring(site: Site, event: MachineEvent): Promise<Row> {
-  const { laterMsMax = 30_000, leavesMinority = false, blindsAServer = false } = event
+  const { laterMsMax = 30_000, blindsAServer = false, restartsAll = false } = event
   const { hive, pair } = site.pagers
   await prepare(site)
 
@@ -35,14 +35,18 @@ export async function compareDuring(site: Site, event: MachineEvent): Promise<Ro
   const earlierResolutions = setOutage(site, 'earlier', 'resolved')
   const pages = setOutage(site, 'new', 'firing')
   await waitFor(site, pages, laterMsMax + overtimeMs)
+  const pagedMs = Date.now()
 
-  const resolutions = [...earlierResolutions, ...setOutage(site, 'new', 'resolved')]
-  await waitFor(site, resolutions, leavesMinority ? 0 : laterMsMax + overtimeMs)
+  const resolutions = [...(restartsAll ? [] : earlierResolutions), ...setOutage(site, 'new', 'resolved')]
+  await waitFor(site, resolutions, laterMsMax + overtimeMs)
+
+  const hasHeartbeat = (): boolean => hive.heartbeatsMs().at(-1)! > pagedMs
+  const problems = await remaining(() => (hasHeartbeat() ? [] : ['the heartbeat has stopped']), laterMsMax)
 
   // These are judged before the repair, because a notification that comes only afterwards does not count
   const page = slowest(site, pages)
   const resolution = slowest(site, resolutions)
-  const problems = checkDelays(site, leavesMinority ? pages : [...pages, ...resolutions], laterMsMax)
+  problems.push(...checkDelays(site, [...pages, ...resolutions], laterMsMax))
   if (page.pairMs === Infinity) problems.push('the pair has not sent all pages, so they cannot be compared')
 
   const repairMs = Date.now()

@@ -14,8 +14,8 @@ export type MachineEvent = Readonly<{
   laterMsMax?: number
   /** A server cannot see some samples, so that a pair, too, can send false pages and resolutions. */
   blindsAServer?: boolean
-  /** Only a minority of the hive is left, which need not end alerts. */
-  leavesMinority?: boolean
+  /** The pair then forgets its earlier alerts. The hive ends them after its warm-up, which only the recovery waits for. */
+  restartsAll?: boolean
 }>
 
 export const dies = (number: number): MachineEvent => ({
@@ -65,10 +65,10 @@ export const isUnplugged = (number: number): MachineEvent => ({
   },
 })
 
-export const returnsAlone = (number: number, machines: number): MachineEvent => ({
+export const returnsAlone = (number: number): MachineEvent => ({
   name: `only m${number} returns after a power cut`,
+  restartsAll: true,
   blindsAServer: true,
-  leavesMinority: machines > 2,
   async begin(site) {
     const survivor = site.machines[number - 1]
     const boots = await Promise.all(site.machines.map((machine) => machine.die()))

@@ -41,9 +41,13 @@ export class Pager {
     return (first?.atMs ?? Infinity) - sinceMs
   }
 
+  heartbeatsMs(): number[] {
+    return this.pages.filter(({ alert, status }) => alert === heartbeat && status === 'firing').map(({ atMs }) => atMs)
+  }
+
+  /** The time before the very first heartbeat does not count: Prometheus drops alerts until it has discovered its Alertmanagers. */
   longestHeartbeatGapMs(startMs: number, endMs: number): number {
-    const heartbeats = this.pages.filter(({ alert, status }) => alert === heartbeat && status === 'firing')
-    const times = [startMs, ...heartbeats.map(({ atMs }) => atMs).filter((atMs) => atMs > startMs && atMs < endMs), endMs]
-    return Math.max(...times.slice(1).map((atMs, i) => atMs - times[i]))
+    const times = [...this.heartbeatsMs(), endMs].map((atMs) => Math.max(atMs, startMs))
+    return Math.max(0, ...times.slice(1).map((atMs, i) => atMs - times[i]))
   }
 }

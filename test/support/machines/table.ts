@@ -45,7 +45,7 @@ export class Table {
       site = null
     }
 
-    await site?.close()
+    await site?.close({ keepsLogs: process.env['KEEP'] === '1' })
     return failures
   }
 
