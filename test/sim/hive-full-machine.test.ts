@@ -1,5 +1,6 @@
 // The disk of the machine with the only NATS server fills up, so that its node can neither send nor spool samples.
 import { describe, expect, it } from 'vitest'
+import { clusterBackend } from '../../src/server/hive/cluster-backend.ts'
 import { brokenRule, notifiedWithin, started } from '../support/paging/cases.ts'
 import { heartbeatRule } from '../support/paging/site.ts'
 
@@ -37,6 +38,8 @@ describe('a node with a full disk', () => {
     expect(await site.pagesWithin(notifiedWithin + 30)).toEqual(all('firing'))
     state.broken = 0
     expect(await site.pagesWithin(notifiedWithin + 30)).toEqual(all('resolved'))
+    const { warnings } = clusterBackend('h', world.node('b').membership).status()
+    expect(warnings).toEqual([expect.stringContaining('The disk of a has no room for its spool')])
 
     await world.clock.advance(endMs - site.nowMs)
     world.disk('a').setFree(2 ** 40)

@@ -63,6 +63,7 @@ export function clusterBackend(
         warnings: [
           ...troubledNatsServers({ natsServers }).map(natsServerText),
           ...slowNodes(membership).map(slowNodeText),
+          ...status.nodes.filter(({ alive, number }) => alive && membership.fullNodes.has(number)).map(fullNodeText),
           ...status.nodes.flatMap(({ name, scrapes }) => (scrapes === undefined ? [] : scrapeTexts[scrapes](name))),
           ...(sources?.warnings() ?? []),
         ],
@@ -120,6 +121,10 @@ const scrapeTexts = {
   failing: (name: string) => `The scrapes of ${name} fail, while those of other nodes succeed. Its targets may be down, so it keeps them`,
   'handed-over': (name: string) =>
     `The node ${name} cannot reach targets that other nodes reach: they scrape its failing jobs until it can`,
+}
+
+function fullNodeText({ name }: Readonly<{ name: string }>): string {
+  return `The disk of ${name} has no room for its spool: nodes with room do its work until you free some space`
 }
 
 type SlowNode = Readonly<{ name: string; part: SlowPart }>
