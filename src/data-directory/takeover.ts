@@ -101,6 +101,11 @@ export function isTakenOver(disk: Disk, dataDirectory: string): boolean {
   return why !== null || head === headState(disk, dataDirectory)
 }
 
+/** True if `dataDirectory` has taken over a copy of the head that is now in `original`. */
+export function hasTakenOver(disk: Disk, dataDirectory: string, original: string): boolean {
+  return readRecord(disk, recordPath(dataDirectory)).head === headState(disk, original)
+}
+
 function recordPath(dataDirectory: string): string {
   return `${dataDirectory}/promhive/takeover.json`
 }

@@ -52,6 +52,14 @@ export function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: 
       .addOption(new Option('--sandbox-dir-root <directory>', 'accepted, but not needed: nothing is written').hideHelp())
     if (name === 'dump') command.addOption(new Option('--format <format>', 'output format').choices(['prom', 'seriesjson']).default('prom'))
   }
+  const exportAction = async (directory: string, target: string | undefined): Promise<number> => {
+    const { exportForPrometheus } = await import('./export.ts')
+    await exportForPrometheus(directory, target ?? directory, io)
+    return exitCodes.success
+  }
+  verb(tsdb, 'export', 'Makes all samples of a stopped server readable for Prometheus.', exportAction)
+    .argument('<directory>', 'data directory of Promhive')
+    .argument('[target]', 'a new directory, or that of a stopped Prometheus; default: the same directory')
   const bench = group(tsdb, 'bench', 'Measures the storage.')
   verb(bench, 'write', 'Writes simulated scrapes into a new storage.', async (file: string | undefined, flags: BenchFlags) => {
     const [{ benchWrite }, { openBenchStorage }] = await Promise.all([import('./bench.ts'), import('./bench-storage.ts')])

@@ -26,13 +26,17 @@ function requireDirectory(disk: Disk, path: string): void {
   if (!disk.exists(path)) throw new PromhiveError('NOT_FOUND', `opening the db dir: stat ${path}: no such file or directory`)
 }
 
-/** All blocks, sorted by start. Throws for a damaged block, unless it was compacted into another one. */
-export function openAllBlocks(disk: Disk, path: string): BlockReader[] {
+type OnDamagedBlock = (message: string) => void
+
+/** All blocks, sorted by start. Without `onDamaged`, throws for a damaged block, unless it was compacted into another one. */
+export function openAllBlocks(disk: Disk, path: string, onDamaged?: OnDamagedBlock): BlockReader[] {
   requireDirectory(disk, path)
   const { blocks, broken } = openBlocks(disk, new PageCache(cacheBytes), path)
-  if (broken.length === 0) return blocks
-  for (const block of blocks) block.close()
   const messages = broken.map(({ ulid, error }) => `corrupted block ${ulid}: ${error.message}`)
+  for (const message of messages) onDamaged?.(message)
+  if (broken.length === 0 || onDamaged !== undefined) return blocks
+
+  for (const block of blocks) block.close()
   const isGone = broken.some(({ error }) => error.code === 'NOT_FOUND')
   throw new PromhiveError(isGone ? 'NOT_FOUND' : 'STORAGE_CORRUPT', messages.join('\n'), { blocks: broken.map(({ ulid }) => ulid) })
 }
@@ -62,7 +66,7 @@ export type ToolSeries = Readonly<{ labels: Labels; read(into: SampleColumns): v
 
 /** A data directory of Prometheus or Promhive, with its blocks and heads. It is only read, and a server may be using it. */
 export class ToolDatabase {
-  readonly #blocks: readonly BlockReader[]
+  readonly blocks: readonly BlockReader[]
   readonly #head: readonly HeadSeries[]
   readonly #own: OwnHead | null
   /** Problems of the heads. */
@@ -72,7 +76,7 @@ export class ToolDatabase {
    * Reads the heads of Promhive and Prometheus, if they exist. The head of Prometheus is read from the end of the newest block on, and not
    * at all if Promhive has taken it over. If files disappear meanwhile, tries once more; then throws UNAVAILABLE.
    */
-  static async open(disk: Disk, path: string, decompress: Decompressors): Promise<ToolDatabase> {
+  static async open(disk: Disk, path: string, decompress: Decompressors, onDamagedBlock?: OnDamagedBlock): Promise<ToolDatabase> {
     requireDirectory(disk, path)
     const reading = readOnlyDisk(disk)
     for (let attempt = 1; ; attempt++) {
@@ -81,7 +85,7 @@ export class ToolDatabase {
       let database: ToolDatabase | null = null
       let failure: PromhiveError | null = null
       try {
-        database = await ToolDatabase.#open(reading, path, decompress, problems)
+        database = await ToolDatabase.#open(reading, path, decompress, problems, onDamagedBlock)
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError) || thrown.code !== 'NOT_FOUND') throw thrown
         failure = thrown
@@ -104,9 +108,10 @@ export class ToolDatabase {
     path: string,
     decompress: Decompressors,
     problems: { message: string; isGone: boolean }[],
+    onDamagedBlock?: OnDamagedBlock,
   ): Promise<ToolDatabase> {
     const own = OwnHead.load(disk, path, (message, isGone) => problems.push({ message, isGone }))
-    const blocks = openAllBlocks(disk, path)
+    const blocks = openAllBlocks(disk, path, onDamagedBlock)
     try {
       for (const block of blocks) {
         block.hold()
@@ -124,18 +129,32 @@ export class ToolDatabase {
   }
 
   private constructor(blocks: readonly BlockReader[], head: readonly HeadSeries[], own: OwnHead | null, damages: readonly string[]) {
-    this.#blocks = blocks
+    this.blocks = blocks
     this.#head = head
     this.#own = own
     this.damages = damages
   }
 
   /** All series that match any of the selectors, sorted by labels and without duplicates. The range is closed. */
-  *select(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Generator<ToolSeries> {
+  select(selectors: readonly (readonly Matcher[])[], startMs: number, endMs: number): Generator<ToolSeries> {
+    return this.#select(this.blocks, selectors, startMs, endMs)
+  }
+
+  /** Like `select`, for all series of the heads. */
+  selectHeads(startMs: number, endMs: number): Generator<ToolSeries> {
+    return this.#select([], [[{ name: '__name__', kind: '=~', value: '.*' }]], startMs, endMs)
+  }
+
+  *#select(
+    blocks: readonly BlockReader[],
+    selectors: readonly (readonly Matcher[])[],
+    startMs: number,
+    endMs: number,
+  ): Generator<ToolSeries> {
     const compiled = selectors.map(compileMatchers)
     const cursors: SeriesCursor[] = []
     for (const matchers of compiled) {
-      for (const block of this.#blocks) {
+      for (const block of blocks) {
         const set = block.selectCompiled(matchers, startMs, endMs)
         cursors.push(
           new SeriesCursor(
@@ -169,7 +188,7 @@ export class ToolDatabase {
   }
 
   close(): void {
-    for (const block of this.#blocks) block.close()
+    for (const block of this.blocks) block.close()
   }
 }
 

@@ -1,0 +1,157 @@
+// `tsdb export`: gives Prometheus all samples of a stopped server. Prometheus reads Promhive's blocks, but not its heads.
+//
+//   blocks ── linked or copied, unless the target has them ──▶ target
+//   heads  ── a new block for each two hours ────────────────▶ target
+//
+// Prometheus merges overlapping blocks, so an export can be repeated. But it takes everything before the end of its newest block as
+// complete: it skips that part of its log, and refuses such samples. So the target's own head becomes a block first, and no block may end
+// in the future.
+import { lchownSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { PromhiveError } from '../../../base/errors.ts'
+import { hasTakenOver } from '../../../data-directory/takeover.ts'
+import { SampleColumns } from '../../../model/samples.ts'
+import { makeDurableDirectory, type DiskLock } from '../../../ports/disk.ts'
+import { decompressors } from '../../../server/storage/decompressors.ts'
+import { blockNames } from '../../../tsdb/block/directory.ts'
+import { newCompaction, writeMeta } from '../../../tsdb/block/meta.ts'
+import type { BlockReader } from '../../../tsdb/block/reader.ts'
+import { writeTombstones } from '../../../tsdb/block/tombstones.ts'
+import { BlockWriter } from '../../../tsdb/block/writer.ts'
+import { inCommonEncodings } from '../../../tsdb/chunks/common-encodings.ts'
+import { encodeChunks } from '../../../tsdb/chunks/encode.ts'
+import { hasHead } from '../../../tsdb/wal-import/import-head.ts'
+import { newUlid, toolPorts, type ToolIo } from '../tool-io.ts'
+import { copyBlock } from './copy.ts'
+import { ToolDatabase } from './database.ts'
+
+const { clock, disk } = toolPorts
+const windowMs = 2 * 3_600_000
+
+/** `source` and `target` are real paths, and may be the same. */
+type Export = Readonly<{ source: string; target: string; nowMs: number; warn: (message: string) => void }>
+
+/** Damage is reported, and everything else is exported. Throws UNAVAILABLE if a server has locked one of the directories. */
+export async function exportForPrometheus(from: string, to: string, io: Pick<ToolIo, 'print' | 'printError'>): Promise<void> {
+  if (!disk.exists(`${from}/promhive`))
+    throw new PromhiveError('NOT_FOUND', `cannot export ${from}: it has no folder promhive, so it is not a data directory of Promhive`)
+  refuseHive(from)
+  makeDurableDirectory(disk, to)
+
+  const source = realpathSync(from)
+  const target = realpathSync(to)
+  const earlierBlocks = new Set(blockNames(disk, target))
+  const locks: DiskLock[] = []
+  try {
+    for (const directory of new Set([source, target])) {
+      const lock = disk.lock(`${directory}/lock`)
+      locks.push(lock)
+      await lock.settled
+    }
+    await exportAll({ source, target, nowMs: clock.nowMs(), warn: (message) => io.printError(`WARNING: ${message}`) })
+  } finally {
+    for (const lock of locks) lock.release()
+  }
+
+  const blocks = blockNames(disk, target)
+  if (process.getuid?.() === 0) for (const ulid of blocks) giveToOwner(target, ulid)
+  io.print(`Prometheus can open ${to}. New blocks: ${blocks.filter((ulid) => !earlierBlocks.has(ulid)).length}.`)
+}
+
+export function refuseHive(directory: string): void {
+  if (!disk.exists(`${directory}/promhive/member.json`)) return
+  const remedy = 'Use `promhive cluster backup` and `restore-backup` instead'
+  throw new PromhiveError('BAD_REQUEST', `cannot export ${directory}: a node of a hive may have only a part of the samples. ${remedy}`)
+}
+
+async function exportAll(job: Export): Promise<void> {
+  const { source, target } = job
+  await withDatabase(source, job, async (database, isDamaged) => {
+    // Reading the head of a Prometheus takes time and memory, and is needless if the source has all of it
+    if (source !== target && hasHead(disk, target) && (isDamaged || !hasTakenOver(disk, source, target)))
+      await withDatabase(target, job, (theirs) => exportHeads(theirs, job))
+
+    for (const block of database.blocks) exportBlock(block, job)
+    exportHeads(database, job)
+  })
+}
+
+async function withDatabase(path: string, { warn }: Export, use: (database: ToolDatabase, isDamaged: boolean) => unknown): Promise<void> {
+  const damagedBlocks: string[] = []
+  const database = await ToolDatabase.open(disk, path, decompressors, (message) => damagedBlocks.push(message))
+  try {
+    for (const message of damagedBlocks) warn(`${message}. Prometheus does not start on a directory with this block`)
+    for (const message of database.damages) warn(message)
+    await use(database, damagedBlocks.length + database.damages.length > 0)
+  } finally {
+    database.close()
+  }
+}
+
+function exportBlock({ meta, path, tombstones }: BlockReader, { source, target, nowMs, warn }: Export): void {
+  if (meta.minTime >= nowMs) {
+    warn(`block ${meta.ulid} is left out, because it begins in the future`)
+    if (source === target) disk.rename(path, `${source}/future-${meta.ulid}`)
+    return
+  }
+
+  const adjust = (block: string): void => {
+    // After a crash, the latest deletions may be only in the log
+    if (tombstones.count > 0) writeTombstones(disk, block, tombstones)
+    if (meta.maxTime > nowMs) writeMeta(disk, block, { ...meta, maxTime: nowMs })
+  }
+  if (source === target) adjust(path)
+  else if (!disk.exists(`${target}/${meta.ulid}`)) copyBlock(meta.ulid, source, target, adjust)
+}
+
+function exportHeads(database: ToolDatabase, { target, nowMs, warn }: Export): void {
+  const columns = new SampleColumns()
+  const windows = new Set<number>()
+  let futureSamples = 0
+  for (const series of database.selectHeads(-Infinity, Infinity)) {
+    series.read(columns)
+    for (let i = 0; i < columns.length; i++) {
+      if (columns.times[i]! > nowMs) futureSamples++
+      else windows.add(Math.floor(columns.times[i]! / windowMs))
+    }
+  }
+  if (futureSamples > 0) warn(`samples with a time in the future are left out: ${futureSamples}`)
+
+  // Oldest first, so that after an interruption no block hides a part of Prometheus' log that has yet to be written
+  for (const window of [...windows].sort((a, b) => a - b)) {
+    const startMs = window * windowMs
+    writeBlock(database, target, startMs, Math.min(startMs + windowMs - 1, nowMs))
+  }
+}
+
+/** The range is closed. */
+function writeBlock(database: ToolDatabase, target: string, startMs: number, endMs: number): void {
+  const writer = new BlockWriter(disk, target, newUlid())
+  const columns = new SampleColumns()
+  let minTime = Infinity
+  let maxTime = -Infinity
+  try {
+    for (const series of database.selectHeads(startMs, endMs)) {
+      series.read(columns)
+      if (columns.length === 0) continue
+      minTime = Math.min(minTime, columns.times[0]!)
+      maxTime = Math.max(maxTime, columns.times[columns.length - 1]! + 1)
+      writer.add(series.labels, inCommonEncodings(encodeChunks(columns)))
+    }
+    writer.finish({ minTime, maxTime, compaction: newCompaction(writer.ulid), shard: null })
+  } catch (thrown) {
+    writer.abort()
+    throw thrown
+  }
+}
+
+/** Prometheus could not compact or expire a block that belongs to root. */
+function giveToOwner(directory: string, ulid: string): void {
+  const { uid, gid } = statSync(directory)
+  if (uid === 0) return
+
+  const block = `${directory}/${ulid}`
+  if (realpathSync(block) !== block) return
+  for (const entry of readdirSync(block, { recursive: true, withFileTypes: true }))
+    lchownSync(`${entry.parentPath}/${entry.name}`, uid, gid)
+  lchownSync(block, uid, gid)
+}
