@@ -58,6 +58,7 @@ const main = built ? 'main.cjs' : 'main.ts'
 const usage = `promhive <command> [flags]
 
   try           see Promhive on the data of your Prometheus, and compare the two; changes nothing
+  migrate       replace the systemd services of Prometheus and Alertmanager; with --back, return to them
   init          write the configuration and the first alerts for this machine; with --service, also start a service
   add           check a machine or a web site, and monitor it
   remove        stop monitoring it
@@ -85,6 +86,7 @@ async function run() {
   if (command === 'tool') return (await load('tool')).tool(rest)
   if (command === 'cluster') return (await load('tool')).cluster(rest)
   if (command === 'init' || command === 'add' || command === 'remove') return (await load('tool')).setup(command, rest)
+  if (command === 'migrate') return (await load('tool')).migrate(rest)
   if (command === 'completion') return (await load('tool')).completion(rest, load)
   if (command === 'amtool') return (await load('amtool')).amtool(rest)
   if (command === 'sim') return (await load('sim')).sim(rest)

@@ -1,10 +1,18 @@
 #!/usr/bin/env bash
-# `npm run test:debian`, as root: runs tutorial.test.ts on fresh Debian machines, which are containers with systemd and without Node.
+# `npm run test:debian`, as root: runs the tests below on fresh Debian machines, which are containers with systemd and without Node.
 # The test has its own mounts, processes, control group and network, which has no route to the outside. They end with it.
+# `npm run test:debian -- migrate` runs one of them. Further arguments go to vitest.
 #   DEBIAN_BASE     a directory that keeps the downloaded root and the package of 0.3.0 for the next run
 #   DEBIAN_MIRROR   instead of debootstrap's default
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+tests=(tutorial migrate)
+if [ -e "test/install/${1:-}.test.ts" ]; then
+  tests=("$1")
+  shift
+fi
+files=$(printf 'test/install/%s.test.ts ' "${tests[@]}")
+
 work=$(mktemp -d)
 cgroup=$(findmnt --noheadings --first-only --types cgroup2 --output TARGET)$(sed -n 's/^0:://p' /proc/self/cgroup)/promhive-test-$$
 mkdir "$cgroup"
@@ -19,7 +27,7 @@ fi
 chroot "$base" apt-get install -qq ca-certificates procps curl
 chroot "$base" apt-get install -qq --download-only prometheus prometheus-alertmanager prometheus-{node,blackbox}-exporter
 
-if ! compgen -G "$base/srv/0.3.0/*.deb.sha256" >/dev/null; then
+if [[ $files = *tutorial* ]] && ! compgen -G "$base/srv/0.3.0/*.deb.sha256" >/dev/null; then
   git archive --prefix=release/ 69c792d5 | tar -x -C "$work"
   ln -s "$PWD/node_modules" "$work/release"
   node "$work/release/src/cli/package/main.ts" --quick --output="$base/srv/0.3.0"
@@ -33,4 +41,4 @@ DEBIAN_ROOT=$base DEBIAN_MACHINES=$work DEBIAN_CGROUP=$cgroup unshare --net --pi
   ip link add lan up type bridge
   ip link set lan address 02:00:00:00:00:01
   ip address add 192.0.2.1/24 dev lan
-  vitest run test/install/tutorial.test.ts "$@"' sh "$@"
+  vitest run --no-file-parallelism "$@"' sh $files "$@"

@@ -1,4 +1,4 @@
-// Follows docs/getting-started.md, second-day.md and migration.md on Debian machines. Only intervals and thresholds differ.
+// Follows docs/getting-started.md and second-day.md on Debian machines. Only intervals and thresholds differ.
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
@@ -18,7 +18,7 @@ const quickly = `--interval=3s --down-after=${downAfterSeconds}s --disk-threshol
 const typo = 'echo "groups: [{name: a, rules: [{alert: A, expr: up ==}]}]" > /etc/promhive/rules/typo.yml'
 
 const pageOf = (name) => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8')
-const [tutorial, secondDay, migration] = ['getting-started', 'second-day', 'migration'].map((name) =>
+const [tutorial, secondDay] = ['getting-started', 'second-day'].map((name) =>
   Array.from(pageOf(name).matchAll(/^```sh\n([^]*?)\n```\n(?:\n```text\n([^]*?)\n```)?/gm)),
 )
 
@@ -300,25 +300,15 @@ describe.skipIf(work === undefined)('the manual (skipped unless run by npm run t
     await second.powerOff()
   })
 
-  it("runs beside Debian's Prometheus, and takes over from it", async () => {
+  it("runs beside Debian's Prometheus", async () => {
     const debian = await boot('debian')
     const { shell } = debian
     await shell('apt-get install prometheus prometheus-alertmanager')
     writeFileSync(debian.path('/etc/prometheus/alertmanager.yml'), '{route: {receiver: a}, receivers: [{name: a}]}')
-    writeFileSync(debian.path('/etc/default/prometheus'), 'ARGS="--storage.tsdb.retention.time=1y"\n')
     writeFileSync(debian.path('/etc/default/prometheus-alertmanager'), 'ARGS="--cluster.listen-address="\n')
     await shell('systemctl reset-failed; systemctl restart prometheus prometheus-alertmanager; apt-get install ./promhive_*.deb')
     await shell('promhive init --service --yes --no-notifications --no-password')
     const backtest = /sudo promhive tool backtest/.exec(debian.read('/etc/promhive/rules/machines.yml'))[0]
     expect(await shell(`${backtest} /etc/promhive/rules/sites.yml --last=1h --format=json`)).toContain('the embedded Alertmanager')
-    await shell('apt-get purge promhive; rm -r /var/lib/promhive')
-
-    await shell('amtool silence add A -c planned --alertmanager.url=http://127.0.0.1:9093')
-    await untilCount(debian, 'up offset 15s', 2)
-    const expectData = await dataOf(debian)
-    while (migration.length > 0) await nextStep(migration, debian)
-    await expectData(debian)
-    expect((await api(debian, 'status/runtimeinfo')).storageRetention).toBe('1y')
-    await shell('systemctl reload promhive')
   })
 })

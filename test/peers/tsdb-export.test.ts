@@ -1,4 +1,5 @@
 // A real Prometheus opens what `tsdb export` has written, and accepts new samples. PROMETHEUS names the program.
+import { execFileSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
 import { exportForPrometheus } from '../../src/cli/tool/tsdb/export.ts'
@@ -77,4 +78,20 @@ it.skipIf(missingPrograms(prometheus))('gives Prometheus the blocks, head, late 
   const returned = await home.start()
   onTestFinished(async () => void (await returned.process.stop('SIGKILL')))
   expect(await samplesOf(returned)).toEqual(expected)
+})
+
+it.skipIf(missingPrograms(prometheus, 'promtool'))('leaves no block that ends in the future, which would stop all scrapes', async () => {
+  const second = Math.floor(Date.now() / 1000)
+  const text = [second - 2, second + 120, second + 86_400].map((time) => `m{name="a"} 1 ${time}\n`).join('')
+  const home = new ServerHome({ config: '', files: { 'samples.txt': `${text}# EOF\n`, 'data/promhive/workers.json': '' } })
+  onTestFinished(() => home.remove())
+  execFileSync('promtool', ['tsdb', 'create-blocks-from', 'openmetrics', `${home.path}/samples.txt`, home.dataDirectory])
+
+  const warnings: string[] = []
+  await exportForPrometheus(home.dataDirectory, home.dataDirectory, { print: () => {}, printError: (line) => void warnings.push(line) })
+  expect(warnings.join()).toContain('begins in the future')
+
+  const theirs = await startPrometheus(home.dataDirectory)
+  await write(theirs, ['b'], [Date.now() - 1])
+  expect(await theirs.value('count(m)')).toBe(2)
 })

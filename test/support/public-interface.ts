@@ -91,7 +91,9 @@ async function serverItems(root, command, has) {
 export async function publicInterface(root) {
   const has = (path) => existsSync(join(root, path))
   const servers = ['serve', 'alertmanager', 'pushgateway'].filter((command) => has(`src/cli/${command}`))
-  const commands = ['tool', 'amtool', 'sim', 'chaos', 'init', 'add', 'completion', 'try'].filter((command) => has(`src/cli/${command}`))
+  const commands = ['tool', 'amtool', 'sim', 'chaos', 'init', 'add', 'completion', 'try', 'migrate'].filter((command) =>
+    has(`src/cli/${command}`),
+  )
   if (has('src/cli/tool/cluster.ts')) commands.push('cluster')
   if (has('src/cli/add')) commands.push('remove')
   // All of them load their sources. On a small machine, the commands would delay the servers beyond their time to start

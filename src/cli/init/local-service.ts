@@ -28,7 +28,13 @@ export function serviceVariables(files: Files): ReadonlyMap<string, string> {
 export function serviceArguments(files: Files): string[] | null {
   const value = serviceVariables(files).get('ARGS')
   if (value === undefined) return null
-  return Array.from(value.matchAll(/(?:"[^"]*"|'[^']*'|\S)+/g), ([word]) => word.replace(/(["'])(.*?)\1/g, '$2'))
+  return Array.from(value.matchAll(/(?:\\.|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\S)+/g), ([word]) => unquoted(word))
+}
+
+/** Where systemd splits a variable into words, a backslash escapes the next character, even within single quotes. */
+function unquoted(word: string): string {
+  const withoutQuotes = word.replace(/(\\.)|(["'])((?:\\.|[^\\])*?)\2/g, '$1$3')
+  return withoutQuotes.replace(/\\(.)/g, '$1')
 }
 
 /** `httpConfigFile` is '' unless the service listens, has users, and this user may read the password. */

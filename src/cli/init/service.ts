@@ -11,14 +11,20 @@ import { refuseExisting, writeAll, type NewFile } from './new-files.ts'
 import { dataDirectory, defaultBlackboxAddress, flagsFile, serveFlags, serviceDirectory, type Setup } from './setup.ts'
 
 const user = 'promhive'
-const unitFile = '/etc/systemd/system/promhive.service'
+export const unitFile = '/etc/systemd/system/promhive.service'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const isDebianPackage = root === '/usr/lib/promhive/'
-const program = isDebianPackage ? ['/usr/bin/promhive'] : [process.execPath, `${root}src/cli/promhive.js`]
+export const program = isDebianPackage ? ['/usr/bin/promhive'] : [process.execPath, `${root}src/cli/promhive.js`]
 
 /** Throws before any question is asked. */
 export function checkServiceIsPossible(): void {
+  checkProgramCanServe()
+  // This file would also override the unit of the package
+  refuseExisting([unitFile])
+}
+
+export function checkProgramCanServe(): void {
   const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot set up a service: ${why}`)
   if (process.platform !== 'linux') throw refusal('it needs Linux')
   if (process.getuid!() !== 0) throw refusal('run this command with sudo')
@@ -27,18 +33,21 @@ export function checkServiceIsPossible(): void {
     throw refusal(
       `it has no access to home and temporary directories, so it cannot run ${hidden}. Install a package from \`npm run package\``,
     )
-  // This file would also override the unit of the package
-  refuseExisting([unitFile])
 }
 
 export function serviceFiles(setup: Setup): NewFile[] {
   const flags = [`--storage.tsdb.path=${dataDirectory}`, ...serveFlags(setup, serviceDirectory).flat()]
   const text = `# The flags of promhive serve. After a change: systemctl restart promhive\nARGS="${flags.join(' \\\n  ')}"\n`
   const files = [{ path: flagsFile, purpose: 'the flags of the server', text }]
-  if (isDebianPackage) return files
+  return [...files, ...unitFiles()]
+}
+
+/** None if the package has brought the unit. */
+export function unitFiles(): NewFile[] {
+  if (isDebianPackage) return []
   const command = program.map((path) => JSON.stringify(path).replaceAll('%', '%%')).join(' ')
   const unit = readFileSync(`${root}examples/promhive-init.service`, 'utf8').replaceAll('/usr/bin/promhive', () => command)
-  return [...files, { path: unitFile, purpose: 'the unit', text: unit }]
+  return [{ path: unitFile, purpose: 'the unit', text: unit }]
 }
 
 /**

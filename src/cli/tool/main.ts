@@ -22,6 +22,11 @@ export async function setup(name: 'init' | 'add' | 'remove', argv: readonly stri
   return run((await import('../add/command.ts'))[`${name}Command`], argv)
 }
 
+/** Runs a command line of `promhive migrate`. */
+export async function migrate(argv: readonly string[]): Promise<number> {
+  return run((await import('../migrate/command.ts')).migrateCommand, argv)
+}
+
 /** Runs a command line of `promhive completion`. @param load loads a program that is built separately. */
 export async function completion(
   argv: readonly string[],
@@ -29,12 +34,14 @@ export async function completion(
 ): Promise<number> {
   const [{ completionCommand }, { initCommand }] = await Promise.all([import('../completion/command.ts'), import('../init/command.ts')])
   const { addCommand, removeCommand } = await import('../add/command.ts')
+  const { migrateCommand } = await import('../migrate/command.ts')
   return run(
     (io, ended) =>
       completionCommand(io, async () => ({
         init: initCommand(io, ended),
         add: addCommand(io),
         remove: removeCommand(io),
+        migrate: migrateCommand(),
         tool: toolCommands(io, ended),
         cluster: clusterCommands(io, ended),
         amtool: (await load('amtool')).commandLine(),

@@ -1,4 +1,5 @@
 // `check service`: loads flags and files as `promhive serve` would. `systemctl reload` and an upgrade of the package also run this.
+import { spawnSync } from 'node:child_process'
 import { statSync } from 'node:fs'
 import { PromhiveError } from '../../../base/errors.ts'
 import { parseServeFlags, unsupportedFlags } from '../../../config/serve-flags.ts'
@@ -46,7 +47,11 @@ function enterService(io: CheckIo): string[] {
   // Node's type declarations lack this function
   const { initgroups } = process as unknown as { initgroups: (uid: number, gid: number) => void }
   initgroups(uid, gid)
+  // After `promhive migrate`, the unit adds the groups of the former Alertmanager
+  const { stdout } = spawnSync('systemctl', ['show', '--value', '--property=SupplementaryGroups', 'promhive'], { encoding: 'utf8' })
+  const unitGroups = (stdout?.match(/\S+/g) ?? []).map((group) => (/^\d+$/.test(group) ? Number(group) : group))
   process.setgid!(gid)
+  process.setgroups!([...process.getgroups!(), ...unitGroups])
   process.setuid!(uid)
   return words
 }

@@ -1,0 +1,55 @@
+// Moves silences and the notification log between two stopped Alertmanagers.
+// The files are merged, as peers merge them, because both sides may have run since they were last equal.
+import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
+import { decodeNotification, notificationKey } from '../../../protocols/alertmanager/notification.ts'
+import { decodeSilence } from '../../../protocols/alertmanager/silence.ts'
+import { makeDurableDirectory, replaceFile } from '../../ports/disk.ts'
+import { toolPorts } from '../tool/tool-io.ts'
+import type { OldService } from './plan.ts'
+import { asUser } from './system.ts'
+
+const { disk } = toolPorts
+
+type Version = Readonly<{ key: string; atNs: bigint }>
+type Side = Pick<OldService, 'account' | 'dataDirectory'>
+
+const versionReaders = {
+  silences(message: Uint8Array): Version {
+    const { silence, updatedAtNs } = decodeSilence(message)
+    return { key: silence.id, atNs: updatedAtNs }
+  },
+  nflog(message: Uint8Array): Version {
+    const { groupKey, receiver, sentAtNs } = decodeNotification(message)
+    return { key: notificationKey(groupKey, receiver), atNs: sentAtNs }
+  },
+}
+
+/** Keeps the newest version of each entry. Leaves out the damaged end of a file, with which Alertmanager would not start. */
+export function mergeEntries(name: keyof typeof versionReaders, files: readonly Uint8Array[]): { bytes: Uint8Array; isDamaged: boolean } {
+  const newest = new Map<string, Readonly<{ atNs: bigint; whole: Uint8Array }>>()
+  let isDamaged = false
+  for (const file of files) {
+    const end = splitDelimited(file, ({ message, whole }) => {
+      const { key, atNs } = versionReaders[name](message)
+      if (atNs >= (newest.get(key)?.atNs ?? atNs)) newest.set(key, { atNs, whole })
+    })
+    isDamaged ||= end < file.length
+  }
+  return { bytes: Buffer.concat(Array.from(newest.values(), ({ whole }) => whole)), isDamaged }
+}
+
+export function transferAlertmanagerState(from: Side, to: Side, warn: (line: string) => void): void {
+  for (const name of ['silences', 'nflog'] as const) {
+    const read = ({ account, dataDirectory }: Side): Uint8Array => {
+      const path = `${dataDirectory}/${name}`
+      return asUser(account, () => (disk.exists(path) ? disk.read(path) : new Uint8Array()))
+    }
+    const { bytes, isDamaged } = mergeEntries(name, [read(to), read(from)])
+    if (isDamaged) warn(`WARNING: the end of the file ${name} is damaged, and is left out`)
+
+    asUser(to.account, () => {
+      makeDurableDirectory(disk, to.dataDirectory)
+      replaceFile(disk, `${to.dataDirectory}/${name}`, bytes)
+    })
+  }
+}

@@ -1,0 +1,41 @@
+// Compares Promhive with the services that it has replaced.
+import type { Observation } from './plan.ts'
+
+type Part = Observation['targets'][number]
+
+/** A sentence for each difference. What failed before may fail now. */
+export function differencesOf(before: Observation, after: Observation): string[] {
+  const silenceIds = new Set(after.silences.map(({ id }) => id))
+  const lostSilences = before.silences.filter(({ id, isExpired }) => !isExpired && !silenceIds.has(id))
+  const results = new Set(after.oldResults)
+  const jobsNow = new Map(after.selectors.map(({ selector, jobs }) => [selector, jobs]))
+
+  return [
+    ...compareParts('target', before.targets, after.targets),
+    ...compareParts('rule', before.rules, after.rules),
+    ...before.selectors.flatMap(({ selector, jobs }) =>
+      jobs.filter((job) => !jobsNow.get(selector)?.includes(job)).map((job) => `A rule needs ${selector}, which job ${job} no longer has.`),
+    ),
+    ...lostSilences.map(({ id }) => `The silence ${id} is missing.`),
+    ...before.oldResults.filter((result) => !results.has(result)).map((result) => `An old query lacks a result. ${result}`),
+  ]
+}
+
+/** The number of targets and rules that have not had their first turn. */
+export function untriedCount({ targets, rules }: Observation): number {
+  return [...targets, ...rules].filter(({ health }) => health === 'unknown').length
+}
+
+function compareParts(kind: 'target' | 'rule', before: readonly Part[], after: readonly Part[]): string[] {
+  const differences: string[] = []
+  // Rules may share a name
+  const unmatched = Map.groupBy(after, ({ name }) => name)
+  for (const { name, health } of before) {
+    const now = unmatched.get(name)?.shift()
+    if (now === undefined) differences.push(`The ${kind} ${name} is missing.`)
+    else if (['up', 'ok'].includes(health) && ['down', 'err'].includes(now.health))
+      differences.push(`The ${kind} ${name} fails: ${now.error}`)
+  }
+  for (const { name } of [...unmatched.values()].flat()) differences.push(`The ${kind} ${name} is new.`)
+  return differences
+}

@@ -1,0 +1,37 @@
+// The files that a configuration names. Secrets are read only when a notification is sent, so neither a start nor the final comparison
+// would notice that Promhive cannot read one.
+import { closeSync, constants, openSync, readFileSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { ifUsable } from '../../base/file-errors.ts'
+import { decodeText } from '../../base/text-file.ts'
+import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
+import { refusal, type Account } from './plan.ts'
+import { asUser } from './system.ts'
+
+export type NamedFile = Readonly<{ key: string; path: string }>
+
+/** The values of all keys that end in `_file`. */
+export function namedFiles(configFile: string): NamedFile[] {
+  const within = (node: YamlNode | null, key: string): NamedFile[] => {
+    if (node === null) return []
+    if (node.kind === 'list') return node.items.flatMap((item) => within(item, key))
+    if (node.kind === 'map') return node.pairs.flatMap((pair) => within(pair.value, pair.key.text))
+    return key.endsWith('_file') && node.text !== '' ? [{ key, path: resolve(dirname(configFile), node.text) }] : []
+  }
+  return within(parseYaml(decodeText(readFileSync(configFile)), configFile).root, '')
+}
+
+/** Throws unless the new service can read every file that the old one can. */
+export function checkReadable(files: readonly NamedFile[], before: Account, after: Account): void {
+  const canRead = (account: Account, path: string): boolean =>
+    asUser(account, () => ifUsable(() => closeSync(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK))) !== null)
+
+  for (const { key, path } of files) {
+    if (!canRead(before, path)) continue
+    if (/^(\/var)?\/tmp\//.test(path)) throw refusal(`Promhive's service has its own /tmp, and would not find ${path} (${key})`)
+    if (!canRead(after, path))
+      throw refusal(
+        `Promhive runs as Prometheus' user with the groups of both services, and cannot read ${path} (${key}). Let its group read it`,
+      )
+  }
+}

@@ -1,0 +1,111 @@
+// Reads what the servers at the old addresses do, before and after the move.
+import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { largest } from '../../base/extremes.ts'
+import { decodeJsonText } from '../../base/text-file.ts'
+import { parseDuration } from '../../model/duration.ts'
+import { labelsFromObject, printLabels } from '../../model/labels.ts'
+import { allFeatures, parseExpr } from '../../promql/parse/parse.ts'
+import { selectorText } from '../../rules/selectors/diagnosis.ts'
+import { exactName, needOf, selectorNeeds } from '../../rules/selectors/needs.ts'
+import { nodeConfigFiles } from '../../server/prometheus/config-files.ts'
+import { ApiClient, secondsText } from '../tool/api-client.ts'
+import { toolPorts } from '../tool/tool-io.ts'
+import type { Observation, OldService, Plan } from './plan.ts'
+
+type Query = Readonly<Record<string, string>>
+type Sample = Readonly<{ metric: Record<string, string>; value: [number, string] }>
+
+/** The last one reads a block, and the others what was in the head of Prometheus. */
+const oldQueries = ['timestamp(up)', 'up', 'up offset 4h']
+
+export async function getJson<T>(service: OldService, path: string, query: Query = {}): Promise<T> {
+  const client = new ApiClient({ ...service, headers: {} }, toolPorts.http, nodeConfigFiles)
+  try {
+    return JSON.parse(decodeJsonText(await client.download(path, query))) as T
+  } catch (thrown) {
+    throw new PromhiveError('UNAVAILABLE', `cannot read ${service.url}${path}: ${messageOf(thrown)}`, {}, thrown)
+  } finally {
+    await client.close()
+  }
+}
+
+export async function getData<T>(prometheus: OldService, path: string, query: Query = {}): Promise<T> {
+  return (await getJson<{ data: T }>(prometheus, `/api/v1/${path}`, query)).data
+}
+
+async function evaluate(prometheus: OldService, query: Query): Promise<Sample[]> {
+  return (await getData<{ result: Sample[] }>(prometheus, 'query', query)).result
+}
+
+export async function readAlertmanagerUrls(prometheus: OldService): Promise<string[]> {
+  const { activeAlertmanagers } = await getData<{ activeAlertmanagers: { url: string }[] }>(prometheus, 'alertmanagers')
+  return activeAlertmanagers.map(({ url }) => url)
+}
+
+/** @param before the observation to compare with, whose queries are repeated. */
+export async function observe(
+  { prometheus, alertmanager }: Pick<Plan, 'prometheus' | 'alertmanager'>,
+  before?: Observation,
+): Promise<Observation> {
+  const atMs = Math.floor(toolPorts.clock.nowMs())
+  const { activeTargets } = await getData<TargetsData>(prometheus, 'targets', { state: 'active' })
+  const { groups } = await getData<RulesData>(prometheus, 'rules')
+  const silences = alertmanager ? await getJson<{ id: string; status: { state: string } }[]>(alertmanager, '/api/v2/silences') : []
+
+  const longestMs = (key: 'scrapeInterval' | 'scrapeTimeout'): number =>
+    largest([0, ...activeTargets.map((target) => parseDuration(target[key] ?? '1m').ms)])
+  const pastMs = before?.pastMs ?? atMs - longestMs('scrapeTimeout') - 5_000
+  const rules = groups.flatMap((group) =>
+    group.rules.map(({ name, health, lastError = '', query }) => ({ name: `${group.name} › ${name}`, health, error: lastError, query })),
+  )
+
+  return {
+    atMs,
+    pastMs,
+    intervalMsMax: largest([longestMs('scrapeInterval'), ...groups.map(({ interval }) => Math.ceil(interval * 1000))]),
+    targets: activeTargets.map(({ labels, health, lastError }) => ({
+      name: printLabels(labelsFromObject(labels)),
+      health,
+      error: lastError,
+    })),
+    rules,
+    selectors: await readSelectors(prometheus, before?.selectors.map(({ selector }) => selector) ?? selectorsOf(rules)),
+    silences: silences.map(({ id, status }) => ({ id, isExpired: status.state === 'expired' })),
+    oldResults: await readOldResults(prometheus, pastMs),
+    alertmanagerUrls: await readAlertmanagerUrls(prometheus),
+  }
+}
+
+async function readOldResults(prometheus: OldService, pastMs: number): Promise<string[]> {
+  const results: string[] = []
+  for (const query of oldQueries)
+    for (const { metric, value } of await evaluate(prometheus, { query, time: secondsText(pastMs) }))
+      results.push(`${query}: ${printLabels(labelsFromObject(metric))} ${value[1]}`)
+  return results
+}
+
+/** Only those for one metric, because `timestamp` fails on series that differ only in their names. */
+function selectorsOf(rules: Observation['rules']): string[] {
+  const needs = rules.flatMap(({ query }) => {
+    const { expr } = parseExpr(query, allFeatures)
+    return expr === null ? [] : selectorNeeds(needOf(expr))
+  })
+  const named = needs.filter(({ matchers }) => exactName(matchers) !== '')
+  return [...new Set(named.map(({ matchers }) => selectorText(matchers)))]
+}
+
+/**
+ * The jobs in whose latest scrapes each selector finds series. Earlier samples would hide for five minutes that a metric has another name
+ * now. The servers' own metrics do not count, because many of these appear only after the first event of their kind.
+ */
+async function readSelectors(prometheus: OldService, selectors: readonly string[]): Promise<Observation['selectors']> {
+  const others = 'timestamp(up) unless on (job, instance) (prometheus_build_info or alertmanager_build_info)'
+  const found: Observation['selectors'] = []
+  for (const selector of selectors) {
+    const query = `count by (job) (timestamp(${selector}) == on (job, instance) group_left () max by (job, instance) (${others}))`
+    const jobs = (await evaluate(prometheus, { query })).map(({ metric }) => metric['job'] ?? '')
+    if (jobs.length > 0) found.push({ selector, jobs })
+  }
+  return found
+}

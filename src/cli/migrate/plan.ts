@@ -1,0 +1,106 @@
+// What a migration does, and the record of its progress, from which an interrupted command continues.
+//
+//   (none) ─▶ copying ─▶ checking ─▶ moved ─▶ returning ─▶ returned ─▶ (none)
+//                └──────────┴── failure ─────────────────────▲
+//
+// The work of each phase can be repeated. Promhive has not run before `checking`, and has nothing left to hand over in `returned`.
+import { mkdirSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { PromhiveError } from '../../base/errors.ts'
+import { count, fail, flag, list, object, text, textOf, withDefault, type Shape } from '../../base/shape.ts'
+import { readState, writeState } from '../../ports/state-file.ts'
+import { toolPorts } from '../tool/tool-io.ts'
+
+export type MigrateFlags = Readonly<{
+  back?: true
+  yes?: true
+  dryRun?: true
+  acceptDifferences?: true
+  keepAlertmanager?: true
+  prometheusUnit?: string
+  alertmanagerUnit?: string
+  'config.file'?: string
+  'http.config.file'?: string
+  'alertmanager.http.config.file'?: string
+}>
+
+export const ownUnit = 'promhive.service'
+/** Outside the directories of the package, because the way back must survive a purge. Only root may read it. */
+const recordFile = '/var/lib/promhive-migration/state.json'
+
+const accountShape = object({ uid: count, gid: count, groups: list(count) })
+export type Account = ReturnType<typeof accountShape>
+
+const serviceShape = object({
+  unit: text,
+  isEnabled: flag,
+  executable: text,
+  account: accountShape,
+  dataDirectory: text,
+  url: text,
+  httpConfigFile: text,
+})
+export type OldService = ReturnType<typeof serviceShape>
+
+const planShape = object({
+  prometheus: serviceShape,
+  alertmanager: withDefault<OldService | undefined>(serviceShape, undefined),
+  /** Promhive runs as Prometheus' user, so that it can read the same secrets and share the blocks. */
+  account: accountShape,
+  files: list(object({ path: text, text, mode: count })),
+})
+export type Plan = ReturnType<typeof planShape>
+
+const observationShape = object({
+  atMs: count,
+  /** The time of the old queries. All scrapes that began before it had ended. */
+  pastMs: count,
+  intervalMsMax: count,
+  targets: list(object({ name: text, health: text, error: text })),
+  rules: list(object({ name: text, health: text, error: text, query: text })),
+  selectors: list(object({ selector: text, jobs: list(text) })),
+  silences: list(object({ id: text, isExpired: flag })),
+  oldResults: list(text),
+  alertmanagerUrls: list(text),
+})
+export type Observation = ReturnType<typeof observationShape>
+
+const phases = ['copying', 'checking', 'moved', 'returning', 'returned'] as const
+type Phase = (typeof phases)[number]
+
+const format = {
+  shape: object({
+    version: (value, path): 1 => (value === 1 ? value : fail(path, 'is that of a newer release')),
+    phase: textOf((value) => phases.includes(value as Phase), 'a phase') as Shape<Phase>,
+    plan: planShape,
+    before: observationShape,
+  }),
+}
+export type Migration = ReturnType<typeof format.shape>
+
+export const refusal = (why: string): PromhiveError => new PromhiveError('BAD_REQUEST', `cannot migrate: ${why}`)
+
+/** In the order of stopping: Prometheus still sends its last alerts. */
+export const oldServices = ({ prometheus, alertmanager }: Plan): OldService[] => (alertmanager ? [prometheus, alertmanager] : [prometheus])
+
+export const oldUnitsText = (plan: Plan): string =>
+  oldServices(plan)
+    .map(({ unit }) => unit)
+    .join(' and ')
+
+export function readMigration(): Migration | null {
+  const migration = readState(toolPorts.disk, recordFile, format)
+  if (typeof migration === 'string') throw refusal(`${recordFile} is unusable (${migration}). docs/migration.md has the manual steps`)
+  return migration
+}
+
+export function enterPhase(migration: Migration, phase: Phase): void {
+  migration.phase = phase
+  mkdirSync(dirname(recordFile), { recursive: true, mode: 0o700 })
+  toolPorts.disk.syncDirectory(dirname(dirname(recordFile)))
+  writeState(toolPorts.disk, recordFile, format, migration)
+}
+
+export function forgetMigration(): void {
+  toolPorts.disk.remove(dirname(recordFile))
+}

@@ -1,0 +1,150 @@
+// Makes the plan of a migration, and checks all that can be checked while the old services run. Changes nothing.
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { messageOf } from '../../base/errors.ts'
+import { decodeText } from '../../base/text-file.ts'
+import { applicableChanges } from '../../config/version-changes/applicable.ts'
+import { isBefore } from '../../config/version-changes/changes.ts'
+import { reachable } from '../init/addresses.ts'
+import { checkProgramCanServe, program, unitFile } from '../init/service.ts'
+import { dataDirectory, flagsFile } from '../init/setup.ts'
+import {
+  featuresOf,
+  hasFlag,
+  readFlags,
+  routePrefixOf,
+  translateAlertmanager,
+  translatePrometheus,
+  valueOf,
+  type Flag,
+  type Translation,
+} from './flags.ts'
+import { checkReadable, namedFiles } from './named-files.ts'
+import { getData, getJson, observe } from './observation.ts'
+import { refusal, type MigrateFlags, type Observation, type OldService, type Plan } from './plan.ts'
+import { findService, type RunningService } from './running-services.ts'
+import { checkSpace, ownEntries } from './samples.ts'
+import { run } from './system.ts'
+import { say } from './terminal.ts'
+import { checkUnits, dropInFile, serviceFilesFor, sharedEnvironment } from './unit-settings.ts'
+
+type Found = RunningService & Readonly<{ flags: readonly Flag[]; service: OldService }>
+
+const kinds = {
+  prometheus: { address: ':9090', dataFlag: 'storage.tsdb.path', loginFlag: 'http.config.file' },
+  alertmanager: { address: ':9093', dataFlag: 'storage.path', loginFlag: 'alertmanager.http.config.file' },
+} as const
+
+const readText = (path: string): string => decodeText(readFileSync(path))
+
+export function refuseExistingSetup(): void {
+  const existing = [flagsFile, unitFile, dropInFile].find((path) => existsSync(path))
+  if (existing !== undefined) throw refusal(`Promhive is already set up: ${existing} exists. Stop it, and move that file away`)
+  if (ownEntries().length > 0) throw refusal(`${dataDirectory} is not empty. Move its contents away`)
+}
+
+/** Prints what it finds. */
+export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: Plan; before: Observation }>> {
+  checkProgramCanServe()
+  const prometheus = await find('prometheus', options)
+  if (prometheus === null) throw refusal('no systemd service runs Prometheus. For containers and other setups, see docs/migration.md')
+  const alertmanager = options.keepAlertmanager ? null : await find('alertmanager', options)
+  const found = alertmanager === null ? [prometheus] : [prometheus, alertmanager]
+  checkUnits(found)
+
+  const configFile = resolve(options['config.file'] ?? valueOf(prometheus.flags, 'config.file'))
+  const translations = [translatePrometheus(prometheus.flags, configFile)]
+  const services = { prometheus: prometheus.service, alertmanager: alertmanager?.service }
+  const before = await observe(services)
+  if (alertmanager !== null) translations.push(await embed(alertmanager, before))
+  const words = translations.flatMap((translation) => translation.words)
+  await checkVersion(prometheus, configFile, before)
+
+  const account = { ...prometheus.account, groups: [...new Set(found.flatMap((one) => [one.account.gid, ...one.account.groups]))] }
+  const environment = sharedEnvironment(found)
+  // This user cannot yet enter the new data directory
+  const checkedWords = words.filter((word) => !word.startsWith('--storage.tsdb.path='))
+  const check = [...program, 'tool', 'check', 'service', '--', ...checkedWords, `--storage.tsdb.path=${prometheus.service.dataDirectory}`]
+  const { stderr } = await run(check, { account, env: { PATH: process.env['PATH'], ...environment } }).catch((thrown: unknown) => {
+    throw refusal(`Promhive would not start with these flags and files.\n${messageOf(thrown)}`)
+  })
+  say(`\n${stderr.trim()}`)
+  for (const one of found) checkReadable(namedFiles(valueOf(one.flags, 'config.file')), one.account, account)
+  say(await checkSpace(prometheus.service.dataDirectory, dataDirectory))
+
+  printSettings(found, translations)
+  const logFiles = namedFiles(configFile).filter(({ key, path }) => key.endsWith('_log_file') && !path.startsWith('/dev/'))
+  const files = serviceFilesFor(found, { account, words, logDirectories: logFiles.map(({ path }) => dirname(path)) })
+  return { plan: { ...services, account, files }, before }
+}
+
+async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Found | null> {
+  const running = await findService(kind, options[`${kind}Unit`])
+  if (running === null) return null
+  const { unit, executable, account, properties } = running
+  const { address, dataFlag, loginFlag } = kinds[kind]
+  const flags = readFlags(running)
+  for (const name of ['config.file', dataFlag])
+    if (!existsSync(valueOf(flags, name))) throw refusal(`--${name} of ${unit} does not exist: ${JSON.stringify(valueOf(flags, name))}`)
+
+  const webFile = valueOf(flags, 'web.config.file')
+  const webConfig = webFile === '' ? '' : readText(webFile)
+  const hasTls = /^[^#\n]*\bcert(_file)?["']? *:/m.test(webConfig)
+  const hasUsers = /^[^#\n]*\$2[abxy]?\$/m.test(webConfig)
+  const loginFile = options[loginFlag]
+  if ((hasTls || hasUsers) && loginFile === undefined)
+    throw refusal(`${unit} has TLS or users. Give its client settings with --${loginFlag}`)
+
+  const service = {
+    unit,
+    executable,
+    account,
+    isEnabled: properties['UnitFileState'] === 'enabled',
+    dataDirectory: valueOf(flags, dataFlag),
+    url: `${hasTls ? 'https' : 'http'}://${reachable(valueOf(flags, 'web.listen-address') || address)}${routePrefixOf(flags)}`,
+    httpConfigFile: loginFile === undefined ? '' : resolve(loginFile),
+  }
+  say(`Found ${unit} at ${service.url}, with its data in ${service.dataDirectory}.`)
+  return { ...running, flags, service }
+}
+
+async function embed({ service, flags }: Found, { alertmanagerUrls }: Observation): Promise<Translation> {
+  // The embedded Alertmanager gets all alerts, and would page people whom this Prometheus has never paged
+  if (!alertmanagerUrls.some((url) => new URL(url).port === new URL(service.url).port))
+    throw refusal(`Prometheus sends no alerts to the port of ${service.unit}. With --keep-alertmanager, only Prometheus is replaced`)
+
+  const { cluster } = await getJson<{ cluster: { peers?: unknown[] } }>(service, '/api/v2/status')
+  return translateAlertmanager(flags, { hasPeers: (cluster.peers?.length ?? 0) > 1 })
+}
+
+/** Checks that there is a way back, and names the changes since this version. */
+async function checkVersion({ service, flags }: Found, configFile: string, { rules }: Observation): Promise<void> {
+  const { reloadConfigSuccess } = await getData<{ reloadConfigSuccess: boolean }>(service, 'status/runtimeinfo')
+  if (!reloadConfigSuccess) throw refusal(`the last reload of ${service.unit} failed, so it might not start again. Correct its files first`)
+
+  const { version } = await getData<{ version: string }>(service, 'status/buildinfo')
+  if (isBefore(version, 2, 39) && !hasFlag(flags, 'storage.tsdb.allow-overlapping-blocks'))
+    throw refusal(`for the way back, Prometheus ${version} needs --storage.tsdb.allow-overlapping-blocks. Restart it with that flag`)
+
+  const changes = applicableChanges({ version, features: featuresOf(flags), configYaml: readText(configFile), queries: rules })
+  if (changes.length === 0) return
+  say(`\nChanges since Prometheus ${version} that may concern you:`)
+  for (const { name, detail, remedy } of changes) say(`  - ${name}: ${detail}\n    ${remedy}`)
+  say('To use such a copy, put it beside prometheus.yml, and give it with --config.file. `promhive try` shows whether you need one.')
+}
+
+function printSettings(found: readonly Found[], translations: readonly Translation[]): void {
+  say(`\nPromhive will run as the user ${found[0]!.properties['User'] || 'root'}, with these flags in ${flagsFile}:`)
+  for (const word of translations.flatMap(({ words }) => words)) say(`  ${word}`)
+
+  const variables = Object.keys(sharedEnvironment(found))
+  if (variables.length > 0) say(`It also gets the variables ${variables.join(', ')}.`)
+
+  const limits = found.flatMap(({ properties, environment }) =>
+    ['MemoryMax', 'MemoryHigh', 'CPUQuotaPerSecUSec', 'GOMEMLIMIT'].filter(
+      (name) => (properties[name] ?? environment[name] ?? 'infinity') !== 'infinity',
+    ),
+  )
+  const dropped = new Set([...translations.flatMap((translation) => translation.dropped), ...limits])
+  if (dropped.size > 0) say(`Not carried over: ${[...dropped].join(', ')}.`)
+}

@@ -1,0 +1,94 @@
+// Carries the settings of the old units over to Promhive's unit, and refuses those that it cannot reproduce.
+import { unitFiles } from '../init/service.ts'
+import { flagsFile } from '../init/setup.ts'
+import { ownUnit, refusal, type Account, type Plan } from './plan.ts'
+import type { RunningService } from './running-services.ts'
+
+export const dropInFile = `/etc/systemd/system/${ownUnit}.d/migration.conf`
+
+type Unit = Pick<RunningService, 'unit' | 'properties' | 'environment'>
+
+/** These change which files or networks the program sees, or run something that it may rely on. */
+const unsupportedSettings = [
+  'BindPaths',
+  'BindReadOnlyPaths',
+  'DynamicUser',
+  'ExecStartPost',
+  'ExecStartPre',
+  'NetworkNamespacePath',
+  'PrivateNetwork',
+  'RootDirectory',
+  'RootImage',
+  'RuntimeDirectory',
+]
+/** Such units would stop with the old service, or start it again. */
+const dependents = ['BoundBy', 'ConsistsOf', 'RequiredBy', 'TriggeredBy', 'UpheldBy', 'WantedBy']
+const inheritedLists = ['AmbientCapabilities', 'IPAddressAllow', 'IPAddressDeny']
+
+/** Variables that systemd or a shell sets, that hold the old flags, or that tune Go's runtime. */
+const unwantedVariable =
+  /^(ARGS|GO(DEBUG|GC|MAXPROCS|MEMLIMIT)|HOME|INVOCATION_ID|JOURNAL_STREAM|LANG|LOGNAME|MEMORY_PRESSURE_\w+|NOTIFY_SOCKET|PATH|PIDFILE|PWD|SHELL|SHLVL|SYSTEMD_\w+|USER|_|(CACHE|CONFIGURATION|LOGS|STATE)_DIRECTORY)$/
+
+export function checkUnits(units: readonly Unit[]): void {
+  for (const { unit, properties, environment } of units) {
+    for (const name of unsupportedSettings) {
+      // Promhive checks its files itself
+      const values = (properties[name] ?? '').split('\n').filter((value) => !/^\{ path=\S+\/(prom|am)tool /.test(value))
+      if (values.some((value) => value !== '' && value !== 'no')) throw refusal(`${unit} has ${name}=, which cannot be carried over`)
+    }
+    if ('CREDENTIALS_DIRECTORY' in environment) throw refusal(`${unit} gets credentials from systemd, which cannot be carried over`)
+    if (!['enabled', 'disabled', 'static'].includes(properties['UnitFileState'] ?? ''))
+      throw refusal(`${unit} is ${properties['UnitFileState']}, so it could not be disabled and started again`)
+
+    for (const name of dependents) {
+      const others = properties[name]?.match(/\S+/g) ?? []
+      const other = others.find((one) => !one.endsWith('.target') && !units.some((moved) => moved.unit === one))
+      if (other !== undefined) throw refusal(`${other} depends on ${unit} (${name}). Remove that dependency first`)
+    }
+  }
+}
+
+/** Proxies, cloud credentials and the variables in external labels. */
+export function sharedEnvironment(units: readonly Unit[]): Record<string, string> {
+  const shared: Record<string, string> = {}
+  for (const [name, value] of units.flatMap(({ environment }) => Object.entries(environment))) {
+    if (unwantedVariable.test(name)) continue
+    if ((shared[name] ?? value) !== value)
+      throw refusal(`the services have different values of $${name}. With --keep-alertmanager, they stay separate`)
+    shared[name] = value
+  }
+  return shared
+}
+
+export function flagsText(words: readonly string[], environment: Readonly<Record<string, string>>): string {
+  // systemd removes backslashes twice: when it reads the file, and when it splits $ARGS into words
+  const inFile = (text: string): string => text.replace(/["\\`$]/g, '\\$&')
+  const inVariable = (word: string): string => word.replace(/[\s"'\\]/g, '\\$&')
+  return [
+    '# The flags of promhive serve. After a change: systemctl restart promhive',
+    ...Object.entries(environment).map(([name, value]) => `${name}="${inFile(value)}"`),
+    `ARGS="${words.map((word) => inFile(inVariable(word))).join(' \\\n  ')}"\n`,
+  ].join('\n')
+}
+
+type NewService = Readonly<{ account: Account; words: readonly string[]; logDirectories: readonly string[] }>
+
+export function serviceFilesFor(units: readonly Unit[], { account, words, logDirectories }: NewService): Plan['files'] {
+  const valuesOf = (name: string): string[] => units.map(({ properties }) => properties[name] ?? '').filter(Boolean)
+  const dropIn = [
+    '# Written by `promhive migrate`: the service has the same access as those that it has replaced.',
+    '[Service]',
+    `User=${account.uid}`,
+    `Group=${account.gid}`,
+    `SupplementaryGroups=${account.groups.join(' ')}`,
+    ...(valuesOf('ProtectHome').every((value) => value === 'yes') ? [] : ['ProtectHome=read-only']),
+    ...inheritedLists.flatMap((name) => valuesOf(name).map((value) => `${name}=${value}`)),
+    ...logDirectories.map((path) => `ReadWritePaths=${JSON.stringify(path).replaceAll('%', '%%')}`),
+  ]
+  return [
+    ...unitFiles().map(({ path, text }) => ({ path, text: text!, mode: 0o644 })),
+    { path: dropInFile, text: `${dropIn.join('\n')}\n`, mode: 0o644 },
+    // The environment may have secrets
+    { path: flagsFile, text: flagsText(words, sharedEnvironment(units)), mode: 0o600 },
+  ]
+}
