@@ -11,6 +11,7 @@ export type FetchedDashboard = Readonly<{ uid: string; title: string; json: Json
 const pageSize = 1_000
 const attemptsMax = 3
 const folderDepthMax = 8
+const resourcePath = /\/apis\/dashboard\.grafana\.app\/\w+\/namespaces\/[\w-]+\/dashboards\//
 
 export class GrafanaApi {
   /** What could not be read. */
@@ -34,7 +35,7 @@ export class GrafanaApi {
       onProgress(`Reading dashboard ${i + 1} of ${hits.size} from Grafana`)
       const title = textOf(hit['title'], uid)
       try {
-        const dashboard = recordOf(recordOf(await this.#get(`dashboards/uid/${encodeURIComponent(uid)}`))['dashboard'])
+        const dashboard = await this.#dashboard(uid)
         if (Object.keys(dashboard).length === 0) throw new PromhiveError('DECODE', 'the response of Grafana has no dashboard')
         const panels = 'rows' in dashboard || 'elements' in dashboard ? {} : { panels: dashboard['panels'] ?? [] }
         yield {
@@ -54,7 +55,7 @@ export class GrafanaApi {
     const tokens = new Set([''])
     for (const token of tokens) {
       const page = token === '' ? '' : `?group_next_token=${encodeURIComponent(token)}`
-      const data = recordOf(recordOf(await this.#get(`prometheus/grafana/api/v1/rules${page}`))['data'])
+      const data = recordOf(recordOf(await this.#get(`/api/prometheus/grafana/api/v1/rules${page}`))['data'])
       for (const group of recordsOf(data['groups']))
         for (const rule of recordsOf(group['rules'])) names.push(`${textOf(group['name'])} › ${textOf(rule['name'])}`)
       tokens.add(textOf(data['groupNextToken']))
@@ -62,12 +63,25 @@ export class GrafanaApi {
     return names
   }
 
+  /** Grafana 12 refuses a dashboard of schema v2 with status 406, and names the path that has its version and namespace. */
+  async #dashboard(uid: string): Promise<Json> {
+    const name = encodeURIComponent(uid)
+    try {
+      return recordOf(recordOf(await this.#get(`/api/dashboards/uid/${name}`))['dashboard'])
+    } catch (thrown) {
+      const isNewer = thrown instanceof PromhiveError && thrown.detail['status'] === 406
+      const path = isNewer ? resourcePath.exec(textOf(thrown.detail['why']))?.[0] : undefined
+      if (path === undefined) throw thrown
+      return recordOf(recordOf(await this.#get(path + name))['spec'])
+    }
+  }
+
   /** Goes on until a page has nothing new, because permissions may shorten a page, and old versions ignore `page`. */
   async #search(type: string): Promise<Map<string, Json>> {
     const hits = new Map<string, Json>()
     for (let [page, known] = [1, -1]; hits.size > known; page++) {
       known = hits.size
-      const found = await this.#get(`search?type=${type}&limit=${pageSize}&page=${page}`)
+      const found = await this.#get(`/api/search?type=${type}&limit=${pageSize}&page=${page}`)
       if (!Array.isArray(found)) throw new PromhiveError('DECODE', 'the search of Grafana has returned no list: check its URL')
       for (const hit of recordsOf(found)) hits.set(textOf(hit['uid']), hit)
     }
@@ -75,12 +89,13 @@ export class GrafanaApi {
   }
 
   async #elementsOf(dashboard: Json): Promise<Json> {
-    const outer = [...recordsOf(dashboard['panels']), ...recordsOf(dashboard['rows'])]
+    const ofSchema2 = Object.values(recordOf(dashboard['elements'])).map((element) => recordOf(recordOf(element)['spec']))
+    const outer = [...recordsOf(dashboard['panels']), ...recordsOf(dashboard['rows']), ...ofSchema2]
     const panels = outer.flatMap((panel) => [panel, ...recordsOf(panel['panels'])])
     const uids = panels.map((panel) => textOf(recordOf(panel['libraryPanel'])['uid'])).filter((uid) => uid !== '')
     for (const uid of uids) {
       if (this.#libraryPanels.has(uid)) continue
-      const response = await this.#get(`library-elements/${encodeURIComponent(uid)}`).catch((thrown: unknown) => {
+      const response = await this.#get(`/api/library-elements/${encodeURIComponent(uid)}`).catch((thrown: unknown) => {
         // The panel was deleted, and the dashboard will say that it is missing
         if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') return null
         throw thrown
@@ -92,7 +107,7 @@ export class GrafanaApi {
   }
 
   async #get(path: string): Promise<unknown> {
-    const request = { method: 'GET', url: `${this.#url}/api/${path}`, headers: { accept: 'application/json' }, timeoutMs: 30_000 } as const
+    const request = { method: 'GET', url: `${this.#url}${path}`, headers: { accept: 'application/json' }, timeoutMs: 30_000 } as const
     for (let attempt = 1; ; attempt++) {
       const { status, headers, body } = await this.#client.request({ ...request, bodyBytesMax: limits.dashboardBytesMax })
       const json = jsonOrNull(body)
@@ -104,7 +119,8 @@ export class GrafanaApi {
             : textOf(recordOf(json)['message'], 'the response is not from its API')
         throw new PromhiveError(
           status === 404 ? 'NOT_FOUND' : 'UNAVAILABLE',
-          `Grafana responds to /api/${path.split('?')[0]} with status ${status}: ${why}`,
+          `Grafana responds to ${path.split('?')[0]} with status ${status}: ${why}`,
+          { status, why },
         )
       }
       await this.#sleep(1000 * Math.min(30, Number(headers['retry-after']) || attempt))

@@ -21,6 +21,13 @@ export function grafanaResponse({ dashboards, library = {} }, path: string, auth
   if (pathname === '/api/prometheus/grafana/api/v1/rules')
     return [200, { status: 'success', data: { groups: [{ name: 'shop', rules: [{ name: 'Checkout is slow' }] }] } }]
   if (pathname.startsWith('/api/library-elements/') && uid in library) return [200, { result: { uid, kind: 1, model: library[uid] } }]
+  const newer = dashboards.find((one) => one.uid === uid && 'elements' in one)
+  if (newer !== undefined) {
+    const resourcePath = `/apis/dashboard.grafana.app/v2beta1/namespaces/org-2/dashboards/${uid}`
+    return pathname === resourcePath
+      ? [200, { kind: 'Dashboard', metadata: { name: uid }, spec: { ...newer, uid: undefined } }]
+      : [406, { message: `dashboard api version not supported, use ${resourcePath} instead` }]
+  }
   const dashboard = pathname.startsWith('/api/dashboards/uid/') && dashboards.find((one) => one.uid === uid)
   return dashboard ? [200, { dashboard, meta: {} }] : [404, { message: 'Not found' }]
 }

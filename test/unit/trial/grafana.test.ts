@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { dashboardOf } from '../../../src/dashboards/dashboard.ts'
+import { documentsOf } from '../../../src/dashboards/documents.ts'
 import { GrafanaApi } from '../../../src/dashboards/grafana/api.ts'
 import { ImportedFiles } from '../../../src/dashboards/grafana/imported-files.ts'
 import { nodeDisk } from '../../../src/ports/node/disk.ts'
@@ -13,9 +14,9 @@ const content = {
   library: { 'panel-a': { type: 'stat', targets: [{ expr: 'up' }] } },
 }
 
-async function read(statusOf = (_url) => 0, token = grafanaToken) {
+async function read(statusOf = (_url) => 0, token = grafanaToken, served = content) {
   const request = async ({ url }) => {
-    const [status, json] = grafanaResponse(content, url, `Bearer ${token}`)
+    const [status, json] = grafanaResponse(served, url, `Bearer ${token}`)
     return { status: statusOf(url) || status, headers: {}, body: Buffer.from(JSON.stringify(json)) }
   }
   const api = new GrafanaApi('', { request }, async () => {})
@@ -28,6 +29,19 @@ it('reads all pages, nested folders and library panels, although every second re
   expect(all.map(({ uid, json }) => `${json.folderTitle}/${uid}`)).toEqual(['Teams/Shop/a', 'Teams/Shop/b', 'Teams/Shop/c'])
   expect(dashboardOf(all[0].json, {}).panels[0].queries[0].expr).toBe('up')
   expect(dashboardOf(all[1].json, {}).panels[0].missing).toMatch(/library/i)
+})
+
+it('reads a dashboard of schema v2, with its folder and its library panel', async () => {
+  const newer = {
+    uid: 'newer',
+    elements: { one: { kind: 'LibraryPanel', spec: { libraryPanel: { uid: 'panel-a' } } } },
+    layout: { kind: 'GridLayout', spec: { items: [{ kind: 'GridLayoutItem', spec: { element: { name: 'one' } } }] } },
+  }
+  const { all } = await read(undefined, grafanaToken, { ...content, dashboards: [newer] })
+
+  const [{ dashboard }] = documentsOf(JSON.stringify(all[0].json), 'newer.json')
+  expect(dashboard).toMatchObject({ uid: 'newer', folderTitle: 'Teams/Shop' })
+  expect(dashboardOf(dashboard, {}).panels[0].queries[0].expr).toBe('up')
 })
 
 it('names the dashboards that it cannot read completely, and a wrong token', async () => {
