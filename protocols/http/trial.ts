@@ -9,6 +9,7 @@ export const subjects = {
   definition: 'Definitions of rules',
   target: 'Targets',
   series: 'Counts of series',
+  stored: 'Stored series',
   alert: 'Alerts',
 } as const
 /** `version`: the two differ by a known change between versions of Prometheus. */
@@ -16,10 +17,18 @@ export const verdicts = { equal: 'Equal', different: 'Different', version: 'Chan
 export type Subject = keyof typeof subjects
 export type Verdict = keyof typeof verdicts
 
-/** Both links are relative, each to the URL of its server. */
-export type Outcome = Readonly<{ verdict: Verdict; detail: string; links?: Readonly<{ ours: string; theirs: string }> }>
+export type Outcome = Readonly<{
+  verdict: Verdict
+  detail: string
+  remedy?: string
+  /** When the verdict was made, and on how many series. */
+  atMs?: number
+  series?: number
+  /** Both are relative, each to the URL of its server. */
+  links?: Readonly<{ ours: string; theirs: string }>
+}>
 export type Comparison = Outcome & Readonly<{ subject: Subject; name: string }>
-export type Remark = Readonly<{ name: string; detail: string }>
+export type Remark = Readonly<{ name: string; detail: string; remedy?: string }>
 export type Usage = Readonly<{ cores: number; memoryBytes: number }>
 
 export type TrialReport = Readonly<{
@@ -30,7 +39,8 @@ export type TrialReport = Readonly<{
   /** Why parts of the report are missing or outdated. */
   problems: readonly string[]
   samplesRead: number
-  samplesMax: number
+  /** Null without --max-samples. */
+  samplesMax: number | null
   comparisons: readonly Comparison[]
   obstacles: readonly Remark[]
   /** Without figures, `note` says why. */
@@ -42,6 +52,7 @@ export type TrialReport = Readonly<{
   switchedOff: readonly Remark[]
 }>
 
+export const isDifference = ({ verdict }: Outcome): boolean => verdict === 'different' || verdict === 'version'
 export const withVerdict = (all: readonly Comparison[], wanted: Verdict): Comparison[] => all.filter(({ verdict }) => verdict === wanted)
 
 /** For each subject that has comparisons, their numbers in the order of `verdicts`. */
@@ -74,10 +85,26 @@ export function nextStepOf({ comparisons, scrapes, progress, problems, obstacles
   if (problems.length > 0) return 'This report is incomplete. Solve the problems at its top.'
   if (progress !== '') return 'Let the comparison finish.'
   if (withVerdict(comparisons, 'different').length > 0) return 'Find the cause of each difference before you migrate.'
-  if (!scrapes) return 'Run the trial with the flags and the --config.file of your Prometheus, to compare targets, alerts and cost.'
+  if (!scrapes)
+    return 'Run the trial with the flags and the --config.file of your Prometheus, to compare targets, stored series, alerts and cost.'
+  if (comparisons.some(isDifference)) return 'Apply the remedies before you migrate: a change in Prometheus can stop an alert from firing.'
   const isOpen = obstacles.length > 0 || comparisons.some(({ verdict }) => verdict !== 'equal')
   return `${isOpen ? 'Check what is not equal or would not move. ' : ''}Let the trial run through a busy day, and then migrate.`
 }
 
-export const readingText = ({ samplesRead, samplesMax }: TrialReport): string =>
-  `Has read ${samplesRead.toLocaleString('en')} of at most ${samplesMax.toLocaleString('en')} samples.`
+export function readingText({ samplesRead, samplesMax }: TrialReport): string {
+  const limit = samplesMax === null ? '' : ` of at most ${samplesMax.toLocaleString('en')}`
+  return `Has read ${samplesRead.toLocaleString('en')}${limit} samples.`
+}
+
+/** What "equal" means for a rule or panel. */
+export const scopeText = ({ scrapes }: TrialReport): string =>
+  scrapes
+    ? 'A query is equal if both engines agree, and it finds the same series in what Promhive has stored.'
+    : 'Only the engines are compared. Without --config.file, it is unknown whether Promhive would store the same series.'
+
+/** When a verdict was made, and on how many series; '' before the first attempt. */
+export function basisText({ atMs, series }: Pick<Outcome, 'atMs' | 'series'>, timeText: (ms: number) => string): string {
+  if (atMs === undefined) return ''
+  return series === undefined ? timeText(atMs) : `${timeText(atMs)}, ${series.toLocaleString('en')} series`
+}

@@ -51,7 +51,10 @@ function putChunk(w: ProtoWriter, { minTime, maxTime, encoding, bytes }: ReadChu
   })
 }
 
-/** Returns all series of a response for each query, and joins series that were split over frames. Throws PromhiveError DECODE. */
+/**
+ * Returns all series of a response for each query, and joins series that were split over frames. The chunks are views of `bytes`.
+ * Throws PromhiveError DECODE.
+ */
 export function decodeFrames(bytes: Uint8Array, queries: number, frameBytesMax: number): ChunkedSeries[][] {
   const results = Array.from({ length: queries }, (): { labels: Labels; chunks: ReadChunk[] }[] => [])
   const reader = new ProtoReader(bytes)
@@ -128,7 +131,7 @@ function readChunk(reader: ProtoReader): ReadChunk {
   let minTime = 0
   let maxTime = 0
   let encoding = 0
-  let data = new Uint8Array(0)
+  let data: Uint8Array = new Uint8Array(0)
   while (reader.at < stop) {
     const tag = reader.tag()
     if (tag === 0x08) minTime = reader.int64()
@@ -136,7 +139,7 @@ function readChunk(reader: ProtoReader): ReadChunk {
     else if (tag === 0x18) encoding = reader.uint32()
     else if (tag === 0x22) {
       const end = reader.span()
-      data = reader.bytes.slice(reader.at, end)
+      data = reader.bytes.subarray(reader.at, end)
       reader.at = end
     } else reader.skip(tag)
   }

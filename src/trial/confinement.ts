@@ -95,6 +95,11 @@ export function withoutOutputs(loaded: Loaded): Loaded {
   return { ...loaded, config: { ...config, storage, alerting, alertmanagers: [], remoteWrite: [], remoteRead: [], tracing: null } }
 }
 
+export function withoutJobs(loaded: Loaded, names: readonly string[]): Loaded {
+  const scrapeJobs = loaded.config.scrapeJobs.filter(({ options }) => !names.includes(options.jobName))
+  return { ...loaded, config: { ...loaded.config, scrapeJobs } }
+}
+
 /** The sections of a configuration that have no effect in a trial. */
 export function outputsOf({ config }: Loaded): Remark[] {
   const isUsed = {

@@ -40,8 +40,7 @@ export async function rulesThatCannotFire(
       const emptySelectors = unmet(need, ({ matchers, reachMs }) => {
         const diagnosis = diagnoses.get(matchersKey(matchers))
         if (!diagnosis || (diagnosis.lastSampleMs ?? 0) >= stored.nowMs - reachMs - stored.lookbackMs) return null
-        const message = diagnosis.message.replace('the local storage', 'Prometheus')
-        return { selector: selectorText(matchers), reason: diagnosis.reason, message }
+        return { selector: selectorText(matchers), reason: diagnosis.reason, message: diagnosis.message }
       })
       if (emptySelectors.length > 0) found.push({ name: `${group.name} › ${rule.name}`, query: rule.query, emptySelectors })
     }

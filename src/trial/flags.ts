@@ -1,6 +1,6 @@
 // Divides the command line of `promhive try` into its own flags, those of `serve` that a trial applies, and the rest.
 import type { FlagSpec } from '../config/flag-parser.ts'
-import { flagTable, int, text } from '../config/flag-table.ts'
+import { flagTable, int, text, texts } from '../config/flag-table.ts'
 import { serveFlagTable, type ServeFlagName } from '../config/serve-flags.ts'
 
 export const trialFlagTable = flagTable({
@@ -8,7 +8,14 @@ export const trialFlagTable = flagTable({
   grafana: text({ placeholder: '<URL>' }, 'Grafana whose dashboards are shown and compared.'),
   'grafana.token-file': text('', 'File with the token of a service account of Grafana. Default: the variable GRAFANA_TOKEN.'),
   'grafana.http.config.file': text('', 'File with HTTP client settings for Grafana.'),
-  'max-samples': int('500000000', 'Number of samples after which the trial reads no more from Prometheus.'),
+  'max-samples': int(
+    { placeholder: '<number>' },
+    'Total of samples after which the trial reads no more from Prometheus. Default: no total, but a low rate.',
+  ),
+  'skip-job': texts(
+    { placeholder: '<job_name>' },
+    'Job that the trial does not scrape, as for an exporter that resets its values at each scrape. Can be repeated.',
+  ),
 })
 
 /** Flags that neither write outside of the data directory nor send. A new flag is off in a trial until it is listed here. */

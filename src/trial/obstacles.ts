@@ -4,13 +4,10 @@ import type { Remark } from '../../protocols/http/trial.ts'
 import { configFeatures, readFeatures } from '../config/features.ts'
 import { parseConfig } from '../config/prometheus-config.ts'
 import { serveFlagTable } from '../config/serve-flags.ts'
-import type { PromqlFeatures } from '../promql/ast.ts'
-import { parseExpr } from '../promql/parse/parse.ts'
-import { selectorsOf } from '../rules/expression.ts'
+import { applicableChanges, type NamedExpression } from '../config/version-changes/applicable.ts'
 import { printProblem } from '../schema/problem.ts'
-import type { NamedQuery } from './comparing/panels.ts'
 import { specOf } from './flags.ts'
-import { isBefore, type PrometheusFacts } from './source/prometheus.ts'
+import type { PrometheusFacts } from './source/prometheus.ts'
 
 /** The API shows all flags, set or not. These are the defaults of those that Promhive lacks, where they are not empty. */
 const formerDefaults: Readonly<Record<string, string>> = {
@@ -24,10 +21,16 @@ export function flagObstacles({ flags }: PrometheusFacts, unknown: readonly stri
   const lacking = Object.keys(flags).filter((name) => specOf(serveFlagTable, name) === undefined && isSet(name))
   const features = featuresOf(flags).filter((name) => readFeatures([name]).features.size === 0)
   return [
-    ...Array.from(new Set([...lacking, ...unknown]), (name) => ({ name: `--${name}`, detail: 'Promhive has no such flag.' })),
+    ...Array.from(new Set([...lacking, ...unknown]), (name) => ({
+      name: `--${name}`,
+      detail: 'Promhive has no such flag.',
+      remedy: flagRemedy(name),
+    })),
     ...features.map((name) => ({ name: `--enable-feature=${name}`, detail: 'This switch has no effect in Promhive.' })),
   ]
 }
+
+const flagRemedy = (name: string): string => (name === 'storage.tsdb.retention' ? 'Use --storage.tsdb.retention.time.' : 'Leave it out.')
 
 export const featuresOf = (flags: PrometheusFacts['flags']): string[] => flags['enable-feature']?.match(/[\w-]+/g) ?? []
 
@@ -51,12 +54,9 @@ export function dashboardObstacles({ title, missing, panels }: DashboardData): R
   return [{ name: title, detail: missing }, ...ofPanels].filter(({ detail }) => detail !== '')
 }
 
-/** Such a query has equal results on the samples of Prometheus 2, but finds nothing in those that Promhive scrapes. */
-export function boundObstacles({ name, query }: NamedQuery, version: string, features: PromqlFeatures): Remark[] {
-  const { expr } = parseExpr(query, features)
-  if (expr === null || !isBefore(version, 3)) return []
-  const matchers = selectorsOf(expr).flatMap((selector) => selector.matchers)
-  const whole = matchers.find((one) => ['le', 'quantile'].includes(one.name) && /^\d+(\|\d+)*$/.test(one.value))
-  if (whole === undefined) return []
-  return [{ name, detail: `Since Prometheus 3.0, scrapes store a bound such as 1 as "1.0". Adapt the matcher for ${whole.name}.` }]
+/** The changes since this version of Prometheus that its files show. What depends on the targets is left to the comparisons. */
+export function changeObstacles({ version, flags, configYaml }: PrometheusFacts, queries: readonly NamedExpression[]): Remark[] {
+  return applicableChanges({ version, features: featuresOf(flags), configYaml, queries })
+    .filter(({ id }) => id !== 'utf8Names' && id !== 'contentType')
+    .map(({ name, detail, remedy }) => ({ name, detail, remedy }))
 }

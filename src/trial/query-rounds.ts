@@ -1,64 +1,80 @@
 // Compares the results of all rules and panels, one at a time. A difference stays in the report, even if a later round finds none.
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
-import type { Comparison, Remark, Verdict } from '../../protocols/http/trial.ts'
+import { isDifference, type Comparison, type Outcome, type Remark, type Verdict } from '../../protocols/http/trial.ts'
 import type { DashboardsBackend } from '../api/prometheus/dashboards/read-routes.ts'
 import { appendAll } from '../base/append-all.ts'
-import type { Cancellation } from '../base/cancel.ts'
 import type { Clock } from '../ports/clock.ts'
-import { pause } from '../ports/pause.ts'
 import { compareExpression, notCompared, type Engines } from './comparing/expressions.ts'
 import { panelQueries, type NamedQuery } from './comparing/panels.ts'
 import { atInstant } from './engines.ts'
-import { boundObstacles, dashboardObstacles } from './obstacles.ts'
-import type { Prometheus, PrometheusFacts } from './source/prometheus.ts'
+import { dashboardObstacles } from './obstacles.ts'
+import type { Reloads } from './reloads.ts'
+import type { Pace } from './source/pace.ts'
+import type { Prometheus } from './source/prometheus.ts'
 
 export type RoundDependencies = Readonly<{
   prometheus: Prometheus
   dashboards: DashboardsBackend
   engines: Engines
+  pace: Pace
+  reloads: Reloads
   clock: Clock
-  signal: Cancellation
-  /** Whether the comparisons have used their share of the samples. */
-  isExhausted: () => boolean
   onProgress: (text: string) => void
 }>
 
+type ComparedQuery = NamedQuery & Readonly<{ key: string; subject: 'rule' | 'panel' }>
+
 const panelSteps = 60
-/** A later verdict replaces an earlier one unless that comes later in this list. */
-const precedence: readonly Verdict[] = ['unknown', 'equal', 'version', 'different']
+/** A verdict replaces an earlier one unless that weighs more. */
+const weights: Readonly<Record<Verdict, number>> = { unknown: 0, equal: 0, version: 1, different: 2 }
 const queued = notCompared('Waits for its turn.')
 
 export class QueryRounds {
   obstacles: readonly Remark[] = []
-  #results = new Map<string, Comparison>()
+  queries: readonly ComparedQuery[] = []
+  #outcomes = new Map<string, Outcome>()
 
-  list(): Comparison[] {
-    return [...this.#results.values()]
+  /** @param amend may replace the verdict on the engines, with what else is known of the query. */
+  list(amend: (query: string, outcome: Outcome) => Outcome): Comparison[] {
+    return this.queries.map(({ key, subject, name, query }) => ({ subject, name, ...amend(query, this.#outcomes.get(key)!) }))
   }
 
-  async run(groups: readonly RuleGroupStatus[], facts: PrometheusFacts, deps: RoundDependencies): Promise<void> {
-    const { engines, clock, signal } = deps
+  async run(groups: readonly RuleGroupStatus[], deps: RoundDependencies): Promise<void> {
+    const { prometheus, pace, clock } = deps
+    const { scrapeIntervalMs, evaluationIntervalMs } = deps.reloads.facts
     // Scrapes and rules write their samples some time after their timestamps
-    const timeMs = (await deps.prometheus.nowMs()) - Math.min(60_000, facts.scrapeIntervalMs + facts.evaluationIntervalMs)
-    const ofRules = groups.flatMap((group) =>
-      group.rules.map(({ name, query }): NamedQuery => ({ name: `${group.name} › ${name}`, query, range: atInstant(timeMs) })),
-    )
-    const panels = await readPanels(timeMs, Math.min(60_000, 4 * facts.scrapeIntervalMs), deps)
-    const all = [...keyed('rule', ofRules), ...keyed('panel', panels.queries)]
-    this.obstacles = [...panels.obstacles, ...all.flatMap((one) => boundObstacles(one, facts.version, engines.features))]
-    this.#results = new Map(all.map(({ key, subject, name }) => [key, this.#results.get(key) ?? { subject, name, ...queued }]))
-    for (const [i, { key, subject, name, query, range, problem }] of all.entries()) {
-      if (signal.aborted) return
-      deps.onProgress(`Comparing query ${i + 1} of ${all.length}`)
-      const startMs = clock.monotonicMs()
-      const why = problem ?? (deps.isExhausted() ? 'Comparisons stop at half of --max-samples.' : null)
-      const outcome = why === null ? await compareExpression(query, range, engines) : notCompared(why)
-      if (precedence.indexOf(outcome.verdict) >= precedence.indexOf(this.#results.get(key)!.verdict))
-        this.#results.set(key, { subject, name, ...outcome })
-      // Leaves Prometheus alone for half of the time
-      await pause(clock, clock.monotonicMs() - startMs, signal)
+    const timeMs = (await prometheus.nowMs()) - Math.min(60_000, scrapeIntervalMs + evaluationIntervalMs)
+    const ofRules = ruleQueries(groups).map((rule) => ({ ...rule, range: atInstant(timeMs) }))
+    const panels = await readPanels(timeMs, Math.min(60_000, 4 * scrapeIntervalMs), deps)
+
+    this.obstacles = panels.obstacles
+    this.queries = [...keyed('rule', ofRules), ...keyed('panel', panels.queries)]
+    this.#outcomes = new Map(this.queries.map(({ key }) => [key, this.#outcomes.get(key) ?? queued]))
+
+    for (const [i, query] of this.queries.entries()) {
+      deps.onProgress(`Comparing query ${i + 1} of ${this.queries.length}`)
+      await pace.run(async () => {
+        const outcome = await compareQuery(query, deps)
+        if (weights[outcome.verdict] >= weights[this.#outcomes.get(query.key)!.verdict])
+          this.#outcomes.set(query.key, { ...outcome, atMs: Math.floor(clock.nowMs()) })
+      })
     }
   }
+}
+
+export const ruleQueries = (groups: readonly RuleGroupStatus[]): Pick<NamedQuery, 'name' | 'query'>[] =>
+  groups.flatMap((group) => group.rules.map(({ name, query }) => ({ name: `${group.name} › ${name}`, query })))
+
+async function compareQuery({ query, range, problem }: NamedQuery, { engines, reloads }: RoundDependencies): Promise<Outcome> {
+  if (problem !== undefined) return notCompared(problem)
+
+  const { configYaml } = reloads.facts
+  const outcome = await compareExpression(query, range, engines)
+  if (!isDifference(outcome)) return outcome
+
+  // Remote read adds the external labels, so new ones look like a difference until the trial knows them
+  await reloads.follow()
+  return reloads.facts.configYaml === configYaml ? outcome : compareExpression(query, range, engines)
 }
 
 /** Names may repeat. An edited rule is a new one, whereas the text of a panel's query changes with its variables. */

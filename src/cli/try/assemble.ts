@@ -6,10 +6,11 @@ import type { Route } from '../../api/edge/routes.ts'
 import type { ApiBackend } from '../../api/prometheus/backend.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { finishSteps } from '../../base/steps.ts'
+import type { Loaded } from '../../config/loaded.ts'
 import type { GrafanaApi } from '../../dashboards/grafana/api.ts'
 import { ImportedFiles } from '../../dashboards/grafana/imported-files.ts'
 import { nodeCompute } from '../../ports/node/compute.ts'
-import { setThreadFlags } from '../../ports/node/heap-flags.js'
+import { setSmallHeapFlags, setThreadFlags } from '../../ports/node/heap-flags.js'
 import { nodeLogger, type LogFormat } from '../../ports/node/logger.ts'
 import { nodeProfiler } from '../../ports/node/profiler.ts'
 import { shardsQueryable } from '../../query/shards-queryable.ts'
@@ -23,7 +24,8 @@ import { loadConfigurationSteps } from '../../server/prometheus/configuration.ts
 import type { ServerTrial } from '../../server/prometheus/outside.ts'
 import { Server } from '../../server/prometheus/server.ts'
 import { openNodeStorage } from '../../server/storage/node-storage.ts'
-import { confinedAlertmanager, confinedServer, outputsOf, withoutOutputs } from '../../trial/confinement.ts'
+import { confinedAlertmanager, confinedServer, outputsOf, withoutJobs, withoutOutputs } from '../../trial/confinement.ts'
+import { ContentTypes } from '../../trial/content-types.ts'
 import { atInstant, ourEngine } from '../../trial/engines.ts'
 import { UnsentNotifications } from '../../trial/findings.ts'
 import { withPast } from '../../trial/source/queryable.ts'
@@ -34,39 +36,52 @@ import { workersOf } from '../serve/workers.ts'
 import type { TrialSettings } from './settings.ts'
 
 export type TrialSetup = TrialSettings &
-  Pick<TrialDependencies, 'prometheus' | 'samples' | 'facts' | 'unknownFlags' | 'clock'> &
+  Pick<TrialDependencies, 'prometheus' | 'samples' | 'facts' | 'unknownFlags' | 'skippedJobs' | 'clock'> &
   Readonly<{ directory: string; grafana: GrafanaApi | null; onQuit: () => void }>
 
-export type RunningTrial = Readonly<{ trial: Trial; reload: () => Promise<unknown>; stop: () => Promise<void> }>
+export type RunningTrial = Readonly<{ trial: Trial; url: string; stop: () => Promise<void> }>
 
 export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
-  const { settings, scrapes, directory, prometheus, clock } = setup
+  const { settings, scrapes, directory, prometheus, skippedJobs, clock } = setup
   const { flags, dataDirectory } = settings
   const logger = nodeLogger({ level: settings.logLevel, format: flags['log.format'] as LogFormat })
+
   let outputs: readonly Remark[] = []
+  let configYaml = ''
   const read: ServerTrial['read'] = function* (before) {
     const whole = yield* loadConfigurationSteps(settings, before)
     outputs = outputsOf(whole)
-    return withoutOutputs(whole)
+    configYaml = readFileSync(settings.configFile, 'utf8')
+    checkSkippedJobs(whole, setup)
+    return withoutJobs(withoutOutputs(whole), skippedJobs)
   }
   const loaded = finishSteps(read(null))
+
   const access = await serverAccess(settings, () => null, logger)
   const notifications = new UnsentNotifications()
   const ofAlertmanager: AlertmanagerTrial = { confine: (ports) => confinedAlertmanager(ports, directory), standIn: notifications.standIn }
   const alertmanager =
     flags['alertmanager.config.file'] === '' ? null : embeddedAlertmanager(flags, dataDirectory, access, logger, ofAlertmanager)
+
+  const contentTypes = new ContentTypes()
+  const past = { ...setup, queriesWithoutPast: new Set<string>() }
   const created = Promise.withResolvers<Trial>()
   const backendOf = (deps: BackendDependencies): ApiBackend => {
     const request = scrapes ? deps.request : mirroredStatus(deps.request, prometheus, clock)
     const backend = apiBackend({ ...deps, request, hasOnlySamples: !scrapes, diagnosed: () => deps.queries().queryable })
     const trial = new Trial({
-      ...setup,
+      ...past,
       backend,
+      random: deps.random,
       notifications,
       features: settings.promql,
       queries: deps.queries,
-      theirSeries: () => withPast(shardsQueryable(deps.storage()), { ...setup, untilMs: Infinity }),
-      switchedOff: () => [...setup.switchedOff, ...outputs],
+      ownSeries: () => shardsQueryable(deps.storage()),
+      theirSeries: () => withPast(shardsQueryable(deps.storage()), { ...past, untilMs: Infinity }),
+      ownTargets: async () => contentTypes.marked(await backend.targets.active(), deps.loaded().config.scrapeJobs),
+      ownConfigYaml: () => configYaml,
+      reload: () => Promise.all([server.reload(), alertmanager?.reload()]),
+      switchedOff: () => [...setup.switchedOff, ...outputs, ...skippedJobs.map(skippedRemark)],
       importGrafana: async (onProgress) => (setup.grafana === null ? [] : importGrafana(setup.grafana, deps, onProgress)),
       usage() {
         const { user, system } = process.cpuUsage()
@@ -77,9 +92,10 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
     const rules = scrapes ? backend.rules : { ...backend.rules, groups: async () => trial.marked(await backend.rules.groups()) }
     return { ...backend, rules, trialRoutes: trialRoutes(trial, deps) }
   }
+
   setThreadFlags()
   const compute = nodeCompute({ threads: [] })
-  const server = new Server(settings, logger, {
+  const server: Server = new Server(settings, logger, {
     loaded,
     configFiles: withoutFallback,
     opening: openNodeStorage(settings, loaded, { compute, ...workersOf(flags, compute.cores) }, logger),
@@ -92,15 +108,19 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
     onQuit: setup.onQuit,
     setLogLevel: (level) => logger.setLevel(level),
     trial: {
-      confine: (ports) => confinedServer(ports, directory),
+      confine: (ports) => contentTypes.watching(confinedServer(ports, directory)),
       read,
-      withPast: (own) => withPast(own, { ...setup, untilMs: scrapes ? Math.floor(clock.nowMs()) : Infinity }),
+      withoutSkippedJobs: (all) => withoutJobs(all, skippedJobs),
+      withPast: (own) => withPast(own, { ...past, untilMs: scrapes ? Math.floor(clock.nowMs()) : Infinity }),
       backend: backendOf,
     },
   })
+
   try {
     await server.listen()
     tuneHeap(settings.memory)
+    // A trial shares its machine with production, and parsing chunks would grow V8's space for young objects to 128 MiB
+    setSmallHeapFlags()
     await server.start()
   } catch (thrown) {
     await server.stop().catch(() => {})
@@ -108,9 +128,21 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
   }
   return {
     trial: await created.promise,
-    reload: () => Promise.allSettled([server.reload(), alertmanager?.reload()]),
+    url: settings.externalUrl,
     stop: () => server.stop(),
   }
+}
+
+const skippedRemark = (job: string): Remark => ({ name: `Job ${job}`, detail: 'It is not scraped, because of --skip-job.' })
+
+/** After a typo or a renaming, the trial would scrape the job. At this point, only Prometheus knows the jobs of Kubernetes resources. */
+function checkSkippedJobs({ config }: Loaded, { skippedJobs, scrapes, settings, facts }: TrialSetup): void {
+  if (!scrapes) return
+  const ofResources = settings.flags['kubernetes.monitors'] ? facts.jobNames : []
+  const names = [...config.scrapeJobs.map(({ options }) => options.jobName), ...ofResources]
+  const unknown = skippedJobs.find((job) => !names.includes(job))
+  if (unknown !== undefined)
+    throw new PromhiveError('CONFIG_INVALID', `cannot skip the job "${unknown}": the jobs are ${names.join(', ') || 'none'}`)
 }
 
 /** They become saved dashboards of the trial, so that those of --web.dashboards are shown too. */

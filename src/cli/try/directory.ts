@@ -3,7 +3,11 @@ import { mkdtempSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 
-const bytesMax = 2 * 2 ** 30
+const bytesAlwaysAllowed = 2 * 2 ** 30
+/** On a large disk, a trial may also take this share of the free space, so that it lasts for days. */
+const freeShareMax = 0.1
+/** The files of this file system take memory. */
+const tmpfsType = 0x01021994
 /** Production may use the same file system. */
 const freeBytesMin = 256 * 2 ** 20
 
@@ -17,12 +21,13 @@ export function makeTrialDirectory(): string {
 /** Why the trial must not write any more; null if it may. */
 export function whyFull(directory: string): string | null {
   try {
-    const { bavail, bsize } = statfsSync(directory)
+    const { bavail, bsize, type } = statfsSync(directory)
     if (bavail * bsize < freeBytesMin)
       return `less than ${freeBytesMin / 2 ** 20} MiB are free in ${tmpdir()}: set TMPDIR to another directory`
     const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     const bytes = paths.reduce((sum, path) => sum + (statSync(join(directory, path), { throwIfNoEntry: false })?.size ?? 0), 0)
-    return bytes > bytesMax ? `its samples have reached ${bytesMax / 2 ** 30} GiB` : null
+    const bytesMax = Math.max(bytesAlwaysAllowed, type === tmpfsType ? 0 : freeShareMax * bavail * bsize)
+    return bytes > bytesMax ? `its samples have reached ${Math.round(bytesMax / 2 ** 30)} GiB: set TMPDIR to a larger disk` : null
   } catch {
     // The storage has removed a directory meanwhile. The next check follows soon
     return null

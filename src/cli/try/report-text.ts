@@ -1,10 +1,12 @@
 // The report of a trial for the terminal.
 import {
+  basisText,
   costRows,
   listsOf,
   migrationGuidePath,
   nextStepOf,
   readingText,
+  scopeText,
   subjects,
   tallyOf,
   verdicts,
@@ -13,7 +15,7 @@ import {
   type Remark,
   type TrialReport,
 } from '../../../protocols/http/trial.ts'
-import { largest } from '../../base/extremes.ts'
+import { largest, smallest } from '../../base/extremes.ts'
 import { oneLine } from '../tool/terminal-text.ts'
 
 /** @param url of the trial; null once it has ended. @param shownMax items of each list. */
@@ -40,7 +42,7 @@ export function reportText(report: TrialReport, url: string | null, shownMax: nu
     `Trial report: Promhive beside Prometheus ${prometheus.version} at ${prometheus.url}`,
     readingText(report),
     ...(progress === '' ? problems : [`Incomplete: ${progress}`, ...problems]),
-    ...section('Is it the same?', [...tally, ...ofVerdicts], 'There are no rules or panels to compare.'),
+    ...section('Is it the same?', [...tally, ...equalLines(report), ...ofVerdicts], 'There are no rules or panels to compare.'),
     ...section('What would not move?', [...items(obstacles), ...list('Switched off in the trial', report.switchedOff)]),
     ...section('What does it cost?', [...table(['', 'Promhive', 'Prometheus', 'Ratio'], costRows(report)), `  ${report.cost.note}`]),
     ...section(
@@ -53,12 +55,26 @@ export function reportText(report: TrialReport, url: string | null, shownMax: nu
     .join('\n')
 }
 
-export function itemLines(item: Remark | Comparison, url: string | null, theirUrl: string): string[] {
-  if (!('subject' in item)) return [`    ${item.name}: ${item.detail}`]
-  const { subject, name, detail, verdict, links } = item
-  const both =
-    links === undefined || verdict !== 'different' ? [] : [...(url === null ? [] : [`${url}/${links.ours}`]), `${theirUrl}/${links.theirs}`]
-  return [`    ${subjects[subject]}: ${name}: ${detail}`, ...both.map((link) => `      ${link}`)]
+const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`
+
+/** Equal verdicts are too many to list. */
+function equalLines(report: TrialReport): string[] {
+  const timesMs = withVerdict(report.comparisons, 'equal').flatMap(({ atMs }) => atMs ?? [])
+  return timesMs.length === 0 ? [] : ['', `  ${scopeText(report)}`, `  The oldest equal verdict is from ${timeText(smallest(timesMs))}.`]
+}
+
+export function itemLines(item: Remark & Partial<Comparison>, url: string | null, theirUrl: string): string[] {
+  const { subject, name, detail, remedy, verdict, links } = item
+  const title = subject === undefined ? name : `${subjects[subject]}: ${name}`
+  const basis = basisText(item, timeText)
+
+  const lines = [`    ${title}: ${detail}${basis === '' ? '' : ` (${basis})`}`]
+  if (remedy !== undefined) lines.push(`      Remedy: ${remedy}`)
+  if (links !== undefined && verdict === 'different') {
+    if (url !== null) lines.push(`      ${url}/${links.ours}`)
+    lines.push(`      ${theirUrl}/${links.theirs}`)
+  }
+  return lines
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string[] {

@@ -1,40 +1,62 @@
 // Series of another server in a few long columns. A trial sends the same series to the storage workers at each evaluation of a rule, and
 // copying objects for each series between threads would take several times as long as the query.
-import { firstAtOrBeyond } from '../../kernels/counter.ts'
+// The samples stay in their chunks, which take about an eighth of the memory of decoded samples.
+import type { ChunkedSeries, ReadChunk } from '../../../protocols/remote/read-chunks.ts'
 import { IdList, LabelIds } from '../../model/label-ids.ts'
 import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
 import { SampleColumns } from '../../model/samples.ts'
-import type { FlatSeries, RemoteColumns } from '../../storage/shared/query-protocol.ts'
+import type { FlatSeries } from '../../storage/shared/query-protocol.ts'
+import { decodeChunk } from '../../tsdb/chunks/decode.ts'
 import { mergeInto, type SeriesPart } from '../../tsdb/query/merged-source.ts'
-import { columnsOf, hashOf } from './series-part.ts'
+import { hashOf } from './series-part.ts'
+
+/** `isShared`: workers read the chunks without a copy. Shared memory is freed late, so it suits only series that are kept. */
+export type FlatOptions = Readonly<{ startMs: number; endMs: number; isShared?: boolean }>
 
 /** Merges series that have the same labels. */
-export function flattenSeries(all: readonly RemoteColumns[]): FlatSeries {
-  const series = [...Map.groupBy(all, ({ labels }) => labelsKey(labels)).values()]
-  const [ids, labelIds, merged] = [new LabelIds(), new IdList(), new SampleColumns()]
-  const { times, bits } = new SampleColumns(all.reduce((sum, one) => sum + one.times.length, 0))
-  const [labelStarts, sampleStarts] = [new Uint32Array(series.length + 1), new Uint32Array(series.length + 1)]
-  const histograms = series.map((alike, i) => {
-    for (const text of alike[0]!.labels) labelIds.push(ids.of(text))
-    labelStarts[i + 1] = labelIds.length
-    merged.clear()
-    for (const one of alike) mergeInto(merged, columnsOf(one))
-    times.set(merged.times.subarray(0, merged.length), sampleStarts[i])
-    bits.set(merged.bits.subarray(0, 2 * merged.length), 2 * sampleStarts[i]!)
-    sampleStarts[i + 1] = sampleStarts[i]! + merged.length
-    return merged.histograms
-  })
+export function flattenSeries(all: readonly ChunkedSeries[], { startMs, endMs, isShared = false }: FlatOptions): FlatSeries {
+  const series = Array.from(Map.groupBy(all, ({ labels }) => labelsKey(labels)).values(), (alike) => ({
+    labels: alike[0]!.labels,
+    chunks: alike.flatMap(({ chunks }) => chunks),
+  }))
+  const allChunks = series.flatMap(({ chunks }) => chunks)
+
+  const ids = new LabelIds()
+  const labelIds = new IdList()
+  for (const { labels } of series) for (const text of labels) labelIds.push(ids.of(text))
+
   return {
     texts: Array.from({ length: ids.count + 1 }, (_, id) => ids.text(id)),
     labelIds: labelIds.ids.slice(0, labelIds.length),
-    nameIds: Uint32Array.from(series, ([one]) => nameId(one!.labels, ids)),
-    hashes: Uint32Array.from(series, ([one]) => hashOf(one!.labels)),
-    labelStarts,
-    sampleStarts,
-    times,
-    bits,
-    histograms,
+    nameIds: Uint32Array.from(series, ({ labels }) => nameId(labels, ids)),
+    hashes: Uint32Array.from(series, ({ labels }) => hashOf(labels)),
+    labelStarts: startsOf(series.map(({ labels }) => labels.length)),
+    chunkStarts: startsOf(series.map(({ chunks }) => chunks.length)),
+    chunks: flattenChunks(allChunks, isShared),
+    startMs,
+    endMs,
   }
+}
+
+function flattenChunks(chunks: readonly ReadChunk[], isShared: boolean): FlatSeries['chunks'] {
+  const byteStarts = startsOf(chunks.map(({ bytes }) => bytes.length))
+  const size = byteStarts.at(-1)!
+  const bytes = new Uint8Array(isShared ? new SharedArrayBuffer(size) : new ArrayBuffer(size))
+  for (const [k, chunk] of chunks.entries()) bytes.set(chunk.bytes, byteStarts[k])
+
+  return {
+    encodings: Uint8Array.from(chunks, ({ encoding }) => encoding),
+    minTimes: Float64Array.from(chunks, ({ minTime }) => minTime),
+    maxTimes: Float64Array.from(chunks, ({ maxTime }) => maxTime),
+    byteStarts,
+    bytes,
+  }
+}
+
+function startsOf(lengths: readonly number[]): Uint32Array {
+  const starts = new Uint32Array(lengths.length + 1)
+  for (const [i, length] of lengths.entries()) starts[i + 1] = starts[i]! + length
+  return starts
 }
 
 function nameId(labels: Labels, ids: LabelIds): number {
@@ -44,19 +66,24 @@ function nameId(labels: Labels, ids: LabelIds): number {
 
 /** Like `remotePart`. The series may have samples outside of a query's range. */
 export function flatPart(series: FlatSeries, shardsTotal: number, isMeant: (shard: number) => boolean): SeriesPart {
-  const { texts, labelIds, nameIds, hashes, labelStarts, sampleStarts, times, bits, histograms } = series
-  const firstFrom = (i: number, timeMs: number): number => firstAtOrBeyond(times, sampleStarts[i]!, sampleStarts[i + 1]!, timeMs)
+  const { texts, labelIds, nameIds, hashes, labelStarts, chunkStarts } = series
+  const { encodings, minTimes, maxTimes, byteStarts, bytes } = series.chunks
   return {
     isElsewhere: true,
     minTime: -Infinity,
     maxTime: Infinity,
-    select(matchers, startMs, endMs) {
+    select(matchers, wantedStartMs, wantedEndMs) {
+      const startMs = Math.max(wantedStartMs, series.startMs)
+      const endMs = Math.min(wantedEndMs, series.endMs)
+      const isInRange = (k: number): boolean => Math.max(minTimes[k]!, startMs) <= Math.min(maxTimes[k]!, endMs)
+      const hasChunk = (i: number): boolean => {
+        for (let k = chunkStarts[i]!; k < chunkStarts[i + 1]!; k++) if (isInRange(k)) return true
+        return false
+      }
+
       const ofName = matchers.filter(({ name }) => name === metricNameLabel)
       const found = [...hashes.keys()].filter(
-        (i) =>
-          isMeant(hashes[i]! & (shardsTotal - 1)) &&
-          firstFrom(i, startMs) < firstFrom(i, endMs + 1) &&
-          ofName.every((matcher) => matcher.matches(texts[nameIds[i]!]!)),
+        (i) => isMeant(hashes[i]! & (shardsTotal - 1)) && hasChunk(i) && ofName.every((matcher) => matcher.matches(texts[nameIds[i]!]!)),
       )
       const idsOf = (index: number): Uint32Array => labelIds.subarray(labelStarts[found[index]!], labelStarts[found[index]! + 1])
       return {
@@ -70,13 +97,14 @@ export function flatPart(series: FlatSeries, shardsTotal: number, isMeant: (shar
         },
         read(index, into) {
           const i = found[index]!
-          const [from, to] = [firstFrom(i, startMs), firstFrom(i, endMs + 1)]
           into.clear()
-          into.reserve(to - from)
-          into.length = to - from
-          into.times.set(times.subarray(from, to))
-          into.bits.set(bits.subarray(2 * from, 2 * to))
-          into.histograms = histograms[i]?.slice(from - sampleStarts[i]!, to - sampleStarts[i]!) ?? null
+          for (let k = chunkStarts[i]!; k < chunkStarts[i + 1]!; k++) {
+            if (!isInRange(k)) continue
+            const overlaps = into.length > 0 && minTimes[k]! <= into.times[into.length - 1]!
+            const columns = overlaps ? new SampleColumns() : into
+            decodeChunk(encodings[k]!, bytes.subarray(byteStarts[k], byteStarts[k + 1]), startMs, endMs, columns)
+            if (overlaps) mergeInto(into, columns)
+          }
         },
       }
     },

@@ -189,7 +189,7 @@ export class RemoteRead {
       this.#durations.labels(name, url, kind).observe((clock.monotonicMs() - startedMs) / 1000)
       if (kind === 'unsupported') throw new PromhiveError('DECODE', `unsupported content type: ${contentType}`)
       const results: (readonly SeriesColumns[])[] = isChunked
-        ? decodeFrames(response.body, queries.length, options.chunkedReadLimitBytes).map((found, i) => found.map((one) => columnsOf(one, queries[i]!))) // prettier-ignore
+        ? decodeFrames(response.body, queries.length, options.chunkedReadLimitBytes).map((found, i) => found.map((one) => decodeSeries(one, queries[i]!))) // prettier-ignore
         : decodeReadResponse(response.body, responseBytesMax)
       if (results.length !== queries.length) throw new PromhiveError('DECODE', `responses: want ${queries.length}, got ${results.length}`)
       return results.map((found, i) => {
@@ -203,7 +203,7 @@ export class RemoteRead {
 }
 
 /** Decodes chunks, and leaves out samples outside of the requested time. */
-function columnsOf({ labels, chunks }: ChunkedSeries, { startMs, endMs }: AskedQuery): SeriesColumns {
+export function decodeSeries({ labels, chunks }: ChunkedSeries, { startMs, endMs }: Pick<AskedQuery, 'startMs' | 'endMs'>): SeriesColumns {
   const columns = new SampleColumns()
   for (const { encoding, bytes } of chunks) {
     if (!isChunkEncoding(encoding)) throw new PromhiveError('DECODE', `a chunk with encoding ${encoding}, which is not known`)

@@ -54,7 +54,11 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   }
   const name = exactName(selector)
   const suggestion = name === '' ? '' : suggestionOf(renamedNames(name, await stored.metricNames()))
-  return { ...found, reason: 'unknown', message: `${selectorText(empty)} is unknown: the local storage has no sample of it.${suggestion}` }
+  return {
+    ...found,
+    reason: 'unknown',
+    message: `${selectorText(empty)} is unknown: ${stored.storageName} has no sample of it.${suggestion}`,
+  }
 }
 
 export async function stillHolds(stored: StoredSeries, { premises: { empty, sinceMs, current } }: Diagnosis): Promise<boolean> {

@@ -20,7 +20,13 @@ export interface SeriesReads {
   latest(selection: Selection): Promise<readonly InstantSample[]>
 }
 
-export type StoredSeriesOptions = Readonly<{ nowMs: number; lookbackMs: number; owner: Labels; nativeAsClassic: boolean }>
+export type StoredSeriesOptions = Readonly<{
+  nowMs: number
+  lookbackMs: number
+  owner: Labels
+  nativeAsClassic: boolean
+  storageName?: string
+}>
 
 /** How exactly the first and the last sample are searched. */
 export const precisionMs = 1_000
@@ -31,6 +37,8 @@ const aheadMs = 3_600_000
 export class StoredSeries {
   readonly nowMs: number
   readonly lookbackMs: number
+  /** What messages call the storage. */
+  readonly storageName: string
   readonly #reads: SeriesReads
   readonly #scope: Selector
   readonly #nativeAsClassic: boolean
@@ -41,7 +49,8 @@ export class StoredSeries {
     return new Set([...(await this.#reads.labelTexts(null, selection)), 'job', 'instance'])
   })
 
-  constructor(reads: SeriesReads, { nowMs, lookbackMs, owner, nativeAsClassic }: StoredSeriesOptions) {
+  constructor(reads: SeriesReads, { nowMs, lookbackMs, owner, nativeAsClassic, storageName }: StoredSeriesOptions) {
+    this.storageName = storageName ?? 'the local storage'
     this.nowMs = nowMs
     this.lookbackMs = lookbackMs
     this.#reads = reads

@@ -18,6 +18,8 @@ import { buildInfo } from './build-info.ts'
 export type ServerTrial = Readonly<{
   confine: (ports: ServerOutside) => ServerOutside
   read: (before: Loaded | null) => Steps<Loaded>
+  /** Also gets the jobs of Kubernetes resources, which `read` does not see. */
+  withoutSkippedJobs: (loaded: Loaded) => Loaded
   withPast: (own: Queryable) => Queryable
   backend: (deps: BackendDependencies) => ApiBackend
 }>

@@ -180,7 +180,7 @@ export class Server {
         await opened(this.#opened).roles.follow(effective)
         deps.member?.hive.membership.configure(sharedChecksumOf(effective, settings))
       },
-      complete: (loaded) => this.#teamRules.addTo(loaded),
+      complete: (loaded) => this.#teamRules.addTo(deps.trial?.withoutSkippedJobs(loaded) ?? loaded),
       file: settings.configFile,
       clock,
       metrics,

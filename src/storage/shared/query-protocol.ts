@@ -118,18 +118,19 @@ export type LeavesRequest = Readonly<{
  * columns. Results with `coverage` are never encoded.
  */
 export type LeavesResponse = readonly PackedLeafResult[] | Uint8Array
-/** The labels and samples of series i are from entry i to entry i + 1 of `labelStarts` and `sampleStarts`. Ids are indexes of `texts`. */
+/** The labels and chunks of series i are from entry i to entry i + 1 of `labelStarts` and `chunkStarts`. Ids are indexes of `texts`. */
 export type FlatSeries = Readonly<{
   texts: readonly string[]
   labelIds: Uint32Array
   nameIds: Uint32Array
   hashes: Uint32Array
   labelStarts: Uint32Array
-  sampleStarts: Uint32Array
-  times: Float64Array
-  /** The values, which would lose staleness markers if they were copied as numbers. */
-  bits: Uint32Array
-  histograms: readonly RemoteColumns['histograms'][]
+  chunkStarts: Uint32Array
+  /** Chunk k is from entry k to entry k + 1 of `byteStarts`. */
+  chunks: Readonly<{ encodings: Uint8Array; minTimes: Float64Array; maxTimes: Float64Array; byteStarts: Uint32Array; bytes: Uint8Array }>
+  /** Samples outside of this closed range do not count, although the chunks may have some. */
+  startMs: number
+  endMs: number
 }>
 export type RemoteColumns = Readonly<{
   labels: Labels

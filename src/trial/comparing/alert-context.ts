@@ -1,18 +1,27 @@
 // How far the alerts of a trial may differ from those of Prometheus, although both work correctly.
-import type { ActiveTarget, RuleGroupStatus, RuleStatus } from '../../../protocols/bus/status.ts'
+import type { AlertStatus, RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import { largest } from '../../base/extremes.ts'
 import { parseDuration } from '../../model/duration.ts'
-import { labelValue, type Labels } from '../../model/labels.ts'
-import { featuresOf } from '../obstacles.ts'
-import type { PrometheusFacts } from '../source/prometheus.ts'
+import { labelPairs, labelValue, withoutLabels, type Labels } from '../../model/labels.ts'
 import type { AlertContext } from './alerts.ts'
+import { impairedRules, whySeriesAreMissing, type ScrapingState } from './scraping-state.ts'
 
-/** The rules that fail because a trial cannot read their earlier samples. */
-export function rulesWithoutPast(groups: readonly RuleGroupStatus[]): RuleStatus[] {
-  return groups.flatMap(({ rules }) => rules.filter(({ lastError }) => /\b(a|the) trial |remote_read: /.test(lastError)))
+/** Removes the labels whose templates show the address of the server, which is another one in a trial. */
+export function withoutServerAddress(alerts: readonly AlertStatus[], groups: readonly RuleGroupStatus[]): AlertStatus[] {
+  const byRule = new Map<string, Set<string>>()
+  for (const rule of groups.flatMap(({ rules }) => rules))
+    for (const [name, template] of labelPairs(rule.labels))
+      if (/\{\{.*\b([eE]xternalURL|pathPrefix)\b/s.test(template)) byRule.set(rule.name, new Set(byRule.get(rule.name)).add(name))
+
+  return alerts.map((alert) => {
+    const names = byRule.get(labelValue(alert.labels, 'alertname'))
+    return names === undefined ? alert : { ...alert, labels: withoutLabels(alert.labels, names) }
+  })
 }
 
-export function alertContext(groups: readonly RuleGroupStatus[], targets: readonly ActiveTarget[], facts: PrometheusFacts): AlertContext {
+export function alertContext(state: ScrapingState): AlertContext {
+  const { groups, facts } = state
+  const targets = state.targets.flatMap(({ own }) => own ?? [])
   const rules = Map.groupBy(
     groups.flatMap(({ rules: own, intervalMs }) => own.map(({ name }) => ({ name, intervalMs }))),
     ({ name }) => name,
@@ -20,16 +29,10 @@ export function alertContext(groups: readonly RuleGroupStatus[], targets: readon
   const rulesOf = (labels: Labels) => rules.get(labelValue(labels, 'alertname')) ?? []
   const jobs = new Map(targets.map(({ labels, scrapeInterval }) => [labelValue(labels, 'job'), parseDuration(scrapeInterval).ms]))
   const slowestMs = Math.min(facts.lookbackMs, largest([facts.scrapeIntervalMs, ...jobs.values()]))
-  const receives =
-    ['web.enable-remote-write-receiver', 'web.enable-otlp-receiver'].some((name) => facts.flags[name] === 'true') ||
-    featuresOf(facts.flags).some((name) => name.endsWith('-receiver')) ||
-    /^remote_read:/m.test(facts.configYaml)
-  // A first evaluation waits for as long as Prometheus is slow
-  const waiting = groups.flatMap((group) => group.rules.filter(({ health }) => health === 'unknown'))
-  const impaired = new Set([...waiting, ...rulesWithoutPast(groups)].map(({ name }) => name))
-  // The loop also visits the names that it adds, so it follows chains of recording rules
-  for (const name of impaired)
-    for (const group of groups) for (const rule of group.rules) if (rule.query.includes(name)) impaired.add(rule.name)
+  const impaired = impairedRules(state)
+  const whyMissing = whySeriesAreMissing(state)
+  const skippedJobs = new Set(state.skipped.map(({ labels }) => labelValue(labels, 'job')))
+
   return {
     // A scrape may run until its timeout, and a recording rule may stand between it and the alert
     toleranceMs: (labels) =>
@@ -38,9 +41,8 @@ export function alertContext(groups: readonly RuleGroupStatus[], targets: readon
       10_000,
     handicap(labels) {
       if (impaired.has(labelValue(labels, 'alertname'))) return 'The trial lacked earlier samples that its rule needs.'
-      return receives && !jobs.has(labelValue(labels, 'job'))
-        ? 'Prometheus also gets samples from other servers, which the trial lacks.'
-        : ''
+      const job = labelValue(labels, 'job')
+      return jobs.has(job) && !skippedJobs.has(job) ? '' : whyMissing
     },
   }
 }

@@ -17,6 +17,7 @@ type Episode = {
   lastingDoubt: string
   /** Null while nothing speaks against equality. */
   outcome: Outcome | null
+  checkedMs: number
 }
 
 export type AlertContext = Readonly<{
@@ -60,6 +61,7 @@ export class AlertComparison {
           mismatchMs: 0,
           lastingDoubt: '',
           outcome: null,
+          checkedMs: nowMs,
         })
     for (const [key, episode] of this.#open) {
       const [own, other] = sides.map((side) => side.get(key))
@@ -90,6 +92,7 @@ const isFiring = (alert: AlertStatus | undefined): boolean => alert?.state === '
 function advance(episode: Episode, [own, other]: readonly (AlertStatus | undefined)[], context: AlertContext, check: Check): void {
   const { nowMs, unseenMs, outages } = check
   const { labels, sides } = episode
+  episode.checkedMs = nowMs
   const toleranceMs = context.toleranceMs(labels)
   const hasGap = unseenMs > toleranceMs / 2
   for (const [i, alert] of [own, other].entries()) {
@@ -122,7 +125,7 @@ function outageDoubt(beginningsMs: readonly number[], outages: readonly Outage[]
   return isNear ? 'The mismatch follows an outage of Prometheus, which may lack the samples of that time.' : ''
 }
 
-function comparisonOf({ labels, sides, mismatchSinceMs, outcome }: Episode): Comparison {
+function comparisonOf({ labels, sides, mismatchSinceMs, outcome, checkedMs }: Episode): Comparison {
   const agrees = mismatchSinceMs === null && !sides.includes(null)
   const { verdict, detail } =
     outcome ?? (agrees ? ({ verdict: 'equal', detail: '' } as const) : notCompared('The mismatch is too short to tell.'))
@@ -139,6 +142,8 @@ function comparisonOf({ labels, sides, mismatchSinceMs, outcome }: Episode): Com
     name: `${labelValue(labels, 'alertname')} ${printLabels(withLabel(labels, 'alertname', ''))}`,
     verdict,
     detail: `${detail} Promhive: ${ours}. Prometheus: ${theirs}.`.trim(),
+    atMs: checkedMs,
+    series: 1,
     links: graphLinks(`ALERTS${printLabels(labels)}`),
   }
 }

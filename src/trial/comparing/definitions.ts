@@ -40,7 +40,7 @@ function changesOf({ parts: ours }: Definition, { parts: theirs }: Definition): 
     .map((key) => `Its ${key} is ${ours[key] ?? 'missing'} in Promhive, and ${theirs[key] ?? 'missing'} in Prometheus.`)
 }
 
-function definitionsOf(groups: readonly RuleGroupStatus[], features: PromqlFeatures): Definition[] {
+export function definitionsOf(groups: readonly RuleGroupStatus[], features: PromqlFeatures): Definition[] {
   const named = (kind: string, labels: Labels) => Object.fromEntries(labelPairs(labels).map(([name, value]) => [`${kind} ${name}`, value]))
   return groups.flatMap((group) =>
     group.rules.map((rule) => {

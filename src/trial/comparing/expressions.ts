@@ -2,11 +2,11 @@
 import { trialPath, type Outcome } from '../../../protocols/http/trial.ts'
 import { messageOf } from '../../base/errors.ts'
 import { callsHoltWinters } from '../../config/version-changes/applicable.ts'
+import { describeChange, isBefore } from '../../config/version-changes/changes.ts'
 import type { Expr, PromqlFeatures } from '../../promql/ast.ts'
 import { printExpr } from '../../promql/print.ts'
 import { nodesOf } from '../../promql/walk.ts'
 import { readExpression, selectorsOf } from '../../rules/expression.ts'
-import { isBefore } from '../source/prometheus.ts'
 import { hasCode } from '../source/samples.ts'
 import { knownChanges, rewritten } from './known-changes.ts'
 import { firstDifference, pointsOf, type Points } from './results.ts'
@@ -38,14 +38,14 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
     await engines.theirs(query, range)
     const links = resultLinks(query, range.endMs)
     return callsHoltWinters(query)
-      ? { verdict: 'version', detail: 'Since Prometheus 3.0, holt_winters is named double_exponential_smoothing.', links }
+      ? { verdict: 'version', ...describeChange('holtWinters'), links }
       : { verdict: 'different', detail: `Only Promhive fails: ${messageOf(thrown)}`, links }
   }
   const theirs = pointsOf(await engines.theirs(query, range))
   const { expr } = readExpression(query, engines.features)
   const difference = firstDifference(ours, theirs)
   if (difference === null) {
-    if (ours.size > 0) return { verdict: 'equal', detail: '' }
+    if (ours.size > 0) return { verdict: 'equal', detail: '', series: ours.size }
     // Two empty results say little, so the values that a quiet alert filters are compared too
     const operand = filteredOperand(expr)
     return operand === null ? notCompared('Neither finds any data.') : compare(printExpr(operand), range, engines)
@@ -53,7 +53,13 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
   if (firstDifference(ours, pointsOf(await engines.ours(query, range))) !== null) return notCompared('Its samples were still arriving.')
   const known = (await magnifiedRounding(expr, range, engines).catch(() => null)) ?? (await knownCause(expr, range, engines))
   const detail = known === null ? difference.text : `${known.detail} ${difference.text}`
-  return { verdict: known?.verdict ?? 'different', detail, links: resultLinks(query, difference.timeMs) }
+  return {
+    verdict: known?.verdict ?? 'different',
+    detail,
+    ...(known?.remedy !== undefined && { remedy: known.remedy }),
+    series: Math.max(ours.size, theirs.size),
+    links: resultLinks(query, difference.timeMs),
+  }
 }
 
 function filteredOperand(expr: Expr): Expr | null {
@@ -68,7 +74,8 @@ async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines
   const operands = subtractions(expr).flatMap(({ left, right }) => [left, right].filter((side) => subtractions(side).length === 0))
   let isRounded = false
   for (const query of new Set(operands.map((operand) => printExpr(operand)))) {
-    const [ours, theirs] = [pointsOf(await engines.ours(query, range)), pointsOf(await engines.theirs(query, range))]
+    const ours = pointsOf(await engines.ours(query, range))
+    const theirs = pointsOf(await engines.theirs(query, range))
     if (firstDifference(ours, theirs) !== null) return null
     isRounded ||= firstDifference(ours, theirs, (a, b) => JSON.stringify(a) === JSON.stringify(b)) !== null
   }
@@ -77,7 +84,8 @@ async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines
 
 /** The rewrites add up, because several changes may affect one expression. */
 async function knownCause(original: Expr, { startMs, endMs, stepMs }: QueryRange, engines: Engines): Promise<Outcome | null> {
-  let [expr, shiftMs] = [original, 0]
+  let expr = original
+  let shiftMs = 0
   for (const change of knownChanges.filter(({ since }) => isBefore(engines.version, ...since))) {
     const before = printExpr(expr)
     expr = rewritten(expr, change.avoid)

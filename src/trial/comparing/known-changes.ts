@@ -1,6 +1,7 @@
 // Reasons for which two correct engines may differ. That an expression could be affected proves nothing. So each reason has a rewrite
 // that avoids it, and counts only if both engines agree on the rewritten expression.
 import type { Outcome } from '../../../protocols/http/trial.ts'
+import { describeChange, versionChanges, type VersionChangeId } from '../../config/version-changes/changes.ts'
 import type { Expr } from '../../promql/ast.ts'
 
 type KnownChange = Outcome &
@@ -11,6 +12,8 @@ type KnownChange = Outcome &
     /** Moves the steps of the query. */
     shiftMs?: number
   }>
+
+const changed = (id: VersionChangeId) => ({ since: versionChanges[id].since, verdict: 'version' as const, ...describeChange(id) })
 
 export const knownChanges: readonly KnownChange[] = [
   {
@@ -23,9 +26,7 @@ export const knownChanges: readonly KnownChange[] = [
         : node,
   },
   {
-    since: [3, 0],
-    verdict: 'version',
-    detail: 'Since Prometheus 3.0, a range and the lookback exclude a sample exactly at their start.',
+    ...changed('openRanges'),
     // Odd numbers of milliseconds move the starts away from all samples and steps
     shiftMs: -59,
     avoid(node) {
@@ -35,22 +36,20 @@ export const knownChanges: readonly KnownChange[] = [
     },
   },
   {
-    since: [3, 0],
-    verdict: 'version',
-    detail: 'Since Prometheus 3.0, a dot in a regular expression also matches a line break.',
+    ...changed('lineBreaks'),
     avoid: (node) =>
       node.kind === 'selector'
         ? { ...node, matchers: node.matchers.map((one) => (one.kind.endsWith('~') ? { ...one, value: `(?s:${one.value})` } : one)) }
         : node,
   },
   {
-    since: [2, 51],
-    verdict: 'version',
-    detail: 'Since Prometheus 2.51, rate and increase extrapolate less far before the first sample of a counter.',
+    ...changed('extrapolation'),
     // `delta` extrapolates in the same way, but does not look for the time at which the counter was 0. It also ignores resets
     avoid(node) {
       if (node.kind !== 'call' || !['rate', 'increase'].includes(node.func)) return node
-      const [left, right, { span }] = [{ ...node, func: 'delta' }, { ...node, func: 'resets' }, node]
+      const { span } = node
+      const left = { ...node, func: 'delta' }
+      const right = { ...node, func: 'resets' }
       return { kind: 'paren', span, expr: { kind: 'binary', span, op: '+', left, right, returnBool: false, matching: null } }
     },
   },

@@ -3,6 +3,7 @@
 import type { ActiveTarget } from '../../../protocols/bus/status.ts'
 import type { Comparison, Outcome } from '../../../protocols/http/trial.ts'
 import { largest, smallest } from '../../base/extremes.ts'
+import { describeChange, predates, type VersionChangeId } from '../../config/version-changes/changes.ts'
 import { parseDuration } from '../../model/duration.ts'
 import {
   compareText,
@@ -13,16 +14,19 @@ import {
   printLabels,
   printSeries,
   withLabel,
-  type Labels,
 } from '../../model/labels.ts'
-import { isBefore } from '../source/prometheus.ts'
 import { graphLinks, notCompared } from './expressions.ts'
 import type { Points } from './results.ts'
+import { withoutDefaultPort } from './series-changes.ts'
 
 export const seriesCountMetric = 'scrape_samples_post_metric_relabeling'
 
+/** `lacksContentType`: the trial has refused its last response for that reason. */
+export type ScrapedTarget = ActiveTarget & Readonly<{ lacksContentType?: boolean }>
 /** `counts` is the result of a query for `seriesCountMetric`. */
-export type Scraping = Readonly<{ targets: readonly ActiveTarget[]; counts: Points }>
+export type Scraping = Readonly<{ targets: readonly ScrapedTarget[]; counts: Points }>
+/** A target of either server. `isSettled` is false while the other one may only be late. */
+export type TargetPair = Readonly<{ name: string; own: ScrapedTarget | undefined; other: ScrapedTarget | undefined; isSettled: boolean }>
 type Mismatch = Readonly<{ sinceMs: number; ours: number[]; theirs: number[] }>
 
 /** Both servers delay updates of their targets, twice by 5 s. */
@@ -33,6 +37,8 @@ const checksKept = 5
 const waiting = notCompared('Waits for further scrapes.')
 
 export class TargetComparison {
+  /** As of the last check. */
+  pairs: TargetPair[] = []
   #mismatches = new Map<string, Mismatch>()
   #firstMs: number | null = null
 
@@ -45,9 +51,13 @@ export class TargetComparison {
       this.#mismatches.set(key, mismatch)
       return mismatch
     }
-    const [ownByKey, otherByKey] = [byKey(ours), byKey(theirs)]
+
+    this.pairs = []
+    const ownByKey = byKey(ours)
+    const otherByKey = byKey(theirs)
     return [...new Map([...ownByKey, ...otherByKey])].flatMap(([key, { scrapePool, labels, scrapeInterval }]): Comparison[] => {
-      const [own, other] = [ownByKey.get(key), otherByKey.get(key)]
+      const own = ownByKey.get(key)
+      const other = otherByKey.get(key)
       const name = `${scrapePool} › ${labelValue(labels, 'instance')}`
       const settleMs = 2 * parseDuration(scrapeInterval).ms + discoveryMs
       const outcome = compareTarget(own, other, version)
@@ -55,14 +65,17 @@ export class TargetComparison {
         const { sinceMs } = follow(`${key} ${own?.health} ${other?.health}`)
         const awaitsRefresh = (own === undefined || other === undefined) && sinceMs > firstMs
         const hasLasted = nowMs - sinceMs > settleMs + (awaitsRefresh ? refreshMs : 0)
+        this.pairs.push({ name, own, other, isSettled: hasLasted && outcome !== waiting })
         return [{ subject: 'target', name, ...(hasLasted ? { ...outcome, links: { ours: 'targets', theirs: 'targets' } } : waiting) }]
       }
+      this.pairs.push({ name, own, other, isSettled: true })
+
       const series = printSeries(withLabel(labels, metricNameLabel, seriesCountMetric))
       const countIn = ({ counts }: Scraping): number => Number(counts.get(series)?.values().next().value)
       const compareCounts = (a: number, b: number): Outcome => {
         if (own!.health === 'down') return notCompared('The target is down for both.')
         if (Number.isNaN(a + b)) return waiting
-        if (a === b) return { verdict: 'equal', detail: `${a} series` }
+        if (a === b) return { verdict: 'equal', detail: `${a} series`, series: a }
         const seen = follow(key)
         for (const [list, count] of [
           [seen.ours, a],
@@ -72,7 +85,12 @@ export class TargetComparison {
         if (nowMs - seen.sinceMs <= settleMs || seen.ours.length < 3) return waiting
         const variation = Math.max(largest(seen.ours) - smallest(seen.ours), largest(seen.theirs) - smallest(seen.theirs))
         if (Math.abs(a - b) <= 2 * variation) return notCompared('The number changes from scrape to scrape.')
-        return { verdict: 'different', detail: `${a} series in Promhive, and ${b} in Prometheus.`, links: graphLinks(series) }
+        return {
+          verdict: 'different',
+          detail: `${a} series in Promhive, and ${b} in Prometheus.`,
+          series: Math.max(a, b),
+          links: graphLinks(series),
+        }
       }
       return [
         { subject: 'target', name, ...outcome },
@@ -82,9 +100,8 @@ export class TargetComparison {
   }
 }
 
-function byKey({ targets }: Scraping): Map<string, ActiveTarget> {
-  const withoutPort = (labels: Labels): Labels => withLabel(labels, 'instance', labelValue(labels, 'instance').replace(/:(80|443)$/, ''))
-  const keyOf = ({ scrapePool, labels }: ActiveTarget): string => `${scrapePool} ${labelsKey(withoutPort(labels))}`
+function byKey({ targets }: Scraping): Map<string, ScrapedTarget> {
+  const keyOf = ({ scrapePool, labels }: ActiveTarget): string => `${scrapePool} ${labelsKey(withoutDefaultPort(labels))}`
   const sorted = targets.toSorted((a, b) => compareText(a.scrapeUrl, b.scrapeUrl))
   return new Map(
     Map.groupBy(sorted, keyOf)
@@ -93,19 +110,22 @@ function byKey({ targets }: Scraping): Map<string, ActiveTarget> {
   )
 }
 
-function compareTarget(own: ActiveTarget | undefined, other: ActiveTarget | undefined, version: string): Outcome {
+function compareTarget(own: ScrapedTarget | undefined, other: ActiveTarget | undefined, version: string): Outcome {
   const differs = (detail: string): Outcome => ({ verdict: 'different', detail })
-  const changed = (change: string, detail: string): Outcome =>
-    isBefore(version, 3) ? { verdict: 'version', detail: `Since Prometheus 3.0, ${change}. ${detail}` } : differs(detail)
+  const changed = (id: VersionChangeId, detail: string): Outcome => {
+    const change = describeChange(id)
+    return predates(version, id) ? { ...change, verdict: 'version', detail: `${change.detail} ${detail}` } : differs(detail)
+  }
+
   if (own === undefined || other === undefined)
     return differs(`Only ${own ? 'Promhive' : 'Prometheus'} has the target ${printLabels((own ?? other)!.labels)}.`)
   if (own.health === 'unknown' || other.health === 'unknown') return waiting
   if (own.health !== other.health) {
     const detail = `It is ${own.health} in Promhive, and ${other.health} in Prometheus: ${own.lastError || other.lastError}`
-    return own.lastError.includes('fallback_scrape_protocol') ? changed('a target needs a valid Content-Type', detail) : differs(detail)
+    return own.lacksContentType ? changed('contentType', detail) : differs(detail)
   }
   if (!labelsEqual(own.labels, other.labels))
-    return changed('no default port is added', `Promhive has the instance ${labelValue(own.labels, 'instance')}.`)
+    return changed('defaultPort', `Promhive has the instance ${labelValue(own.labels, 'instance')}.`)
   if (parseDuration(own.scrapeInterval).ms !== parseDuration(other.scrapeInterval).ms)
     return differs(`Its interval is ${own.scrapeInterval} in Promhive, and ${other.scrapeInterval} in Prometheus.`)
   return { verdict: 'equal', detail: own.health }

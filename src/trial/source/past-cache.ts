@@ -7,29 +7,34 @@ import { matchersKey } from '../../model/matcher.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import { flattenSeries } from '../../query/remote-read/flat-series.ts'
 import type { FlatSeries } from '../../storage/shared/query-protocol.ts'
-import { hasCode, sampleCount, type PrometheusSamples } from './samples.ts'
+import { hasCode, type PrometheusSamples } from './samples.ts'
 
 type Entry = {
   readonly startMs: number
   readonly endMs: number
-  readonly series: Promise<FlatSeries>
+  readonly series: Promise<FlatSeries[]>
   bytes: number
   usedMs: number
 }
 
 const bytesMax = 256 << 20
 const seriesBytes = 200
-const idleMsMax = 150_000
+const chunkBytes = 21
+/** Longer than the usual intervals of rule groups. */
+const idleMsMax = 660_000
+/** Long windows are requested in slices, which bounds each response and the memory for parsing it. */
+const sliceMsMin = 86_400_000
+const slicesMax = 32
 /** The window of a rule with an offset ends before the trial began, and will need the samples that follow. */
 const aheadMs = 900_000
 
 export class PastCache {
-  readonly #samples: Pick<PrometheusSamples, 'read'>
+  readonly #samples: Pick<PrometheusSamples, 'chunks'>
   readonly #clock: Clock
   readonly #untilMs: number
   readonly #entries = new Map<string, Entry>()
 
-  constructor(samples: Pick<PrometheusSamples, 'read'>, untilMs: number, clock: Clock) {
+  constructor(samples: Pick<PrometheusSamples, 'chunks'>, untilMs: number, clock: Clock) {
     this.#samples = samples
     this.#untilMs = untilMs
     this.#clock = clock
@@ -39,7 +44,7 @@ export class PastCache {
   }
 
   /** The result may also have samples outside of the range. */
-  read({ matchers, startMs, endMs: wantedEndMs }: ReadQuery): Promise<FlatSeries> {
+  read({ matchers, startMs, endMs: wantedEndMs }: ReadQuery): Promise<FlatSeries[]> {
     const endMs = Math.min(wantedEndMs, this.#untilMs)
     // Windows of other lengths or offsets have their own entries, so that one that is too large does not fail the others
     const key = `${matchersKey(matchers)} ${Math.round(Math.log2(wantedEndMs - startMs + 1))} ${Math.floor((this.#untilMs - endMs) / aheadMs)}`
@@ -51,18 +56,32 @@ export class PastCache {
   }
 
   #load(key: string, query: ReadQuery): Entry {
-    const load = async (): Promise<FlatSeries> => {
-      const series = await this.#samples.read(query, new Cancel())
-      const bytes = 16 * sampleCount(series) + seriesBytes * series.length
-      if (this.#entries.values().reduce((sum, one) => sum + one.bytes, bytes) > bytesMax)
-        throw new PromhiveError('TOO_LARGE', `a trial keeps at most ${bytesMax >> 20} MiB of earlier samples for its rules`)
-      entry.bytes = bytes
-      return flattenSeries(series)
-    }
-    const entry: Entry = { ...query, series: load(), bytes: 0, usedMs: 0 }
+    const entry: Entry = { ...query, series: this.#readSlices(query, (bytes) => this.#reserve(entry, bytes)), bytes: 0, usedMs: 0 }
     this.#entries.set(key, entry)
-    // What is too large stays so, and must not be requested at every evaluation
-    entry.series.catch((thrown: unknown) => hasCode(thrown, 'TOO_LARGE') || this.#entries.delete(key))
+    entry.series.catch((thrown: unknown) => {
+      entry.bytes = 0
+      // What is too large stays so, and must not be requested at every evaluation
+      if (!hasCode(thrown, 'TOO_LARGE')) this.#entries.delete(key)
+    })
     return entry
+  }
+
+  async #readSlices(query: ReadQuery, reserve: (bytes: number) => void): Promise<FlatSeries[]> {
+    const sliceMs = Math.max(sliceMsMin, Math.ceil((query.endMs - query.startMs + 1) / slicesMax))
+    const slices: FlatSeries[] = []
+    for (let startMs = query.startMs; startMs <= query.endMs; startMs += sliceMs) {
+      const range = { startMs, endMs: Math.min(startMs + sliceMs - 1, query.endMs) }
+      const series = await this.#samples.chunks({ ...query, ...range }, new Cancel())
+      const slice = flattenSeries(series, { ...range, isShared: true })
+      reserve(slice.chunks.bytes.length + chunkBytes * slice.chunks.encodings.length + seriesBytes * series.length)
+      slices.push(slice)
+    }
+    return slices
+  }
+
+  #reserve(entry: Entry, bytes: number): void {
+    if (this.#entries.values().reduce((sum, one) => sum + one.bytes, bytes) > bytesMax)
+      throw new PromhiveError('TOO_LARGE', `a trial keeps at most ${bytesMax >> 20} MiB of earlier samples for its rules`)
+    entry.bytes += bytes
   }
 }

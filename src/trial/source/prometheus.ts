@@ -3,7 +3,7 @@ import { parse } from 'yaml'
 import { utf8Bytes } from '../../base/bytes.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { jsonOrNull, recordOf, textOf } from '../../dashboards/json.ts'
+import { jsonOrNull, recordOf, recordsOf, textOf } from '../../dashboards/json.ts'
 import { parseDuration } from '../../model/duration.ts'
 import { labelPairs, labelsFromObject, type Labels } from '../../model/labels.ts'
 import type { HttpClient } from '../../ports/http.ts'
@@ -14,6 +14,9 @@ export type PrometheusFacts = Readonly<{
   version: string
   flags: Readonly<Record<string, string>>
   configYaml: string
+  /** See `Prometheus.loadedAt`. */
+  loadedAt: string
+  jobNames: readonly string[]
   scrapeIntervalMs: number
   evaluationIntervalMs: number
   lookbackMs: number
@@ -61,11 +64,19 @@ export class Prometheus {
     return Math.round(1000 * (await this.get<{ result: [number, string] }>('query', { query: 'time()' })).result[0])
   }
 
+  /** When it last loaded its configuration, in whole seconds; '' if that is unknown, as behind a proxy that hides the path. */
+  async loadedAt(): Promise<string> {
+    const info = await this.get('status/runtimeinfo').catch(() => null)
+    return textOf(recordOf(info)['lastConfigTime'])
+  }
+
   async facts(): Promise<PrometheusFacts> {
+    const loadedAt = await this.loadedAt()
     const { version } = await this.get<{ version: string }>('status/buildinfo')
     const flags = await this.get<PrometheusFacts['flags']>('status/flags')
     const { yaml: configYaml } = await this.get<{ yaml: string }>('status/config')
-    const global = recordOf(recordOf(parse(configYaml, { schema: 'failsafe' }))['global'])
+    const config = recordOf(parse(configYaml, { schema: 'failsafe' }))
+    const global = recordOf(config['global'])
     const externalLabels = labelsFromObject(recordOf(global['external_labels']) as Record<string, string>)
     const storedExternal: string[] = []
     for (const [name, value] of labelPairs(externalLabels)) if ((await this.labelValues(name)).includes(value)) storedExternal.push(name)
@@ -73,6 +84,8 @@ export class Prometheus {
       version,
       flags,
       configYaml,
+      loadedAt,
+      jobNames: recordsOf(config['scrape_configs']).map((job) => textOf(job['job_name'])),
       scrapeIntervalMs: parseDuration(textOf(global['scrape_interval'], '1m')).ms,
       evaluationIntervalMs: parseDuration(textOf(global['evaluation_interval'], '1m')).ms,
       lookbackMs: parseDuration(flags['query.lookback-delta'] ?? '5m').ms,
@@ -92,11 +105,6 @@ export class Prometheus {
     const valueOf = (name: string): number => Number(new RegExp(`^${name} (\\S+)`, 'm').exec(page)?.[1])
     return { cpuSeconds: valueOf('process_cpu_seconds_total'), memoryBytes: valueOf('process_resident_memory_bytes') }
   }
-}
-
-export function isBefore(version: string, major: number, minor = 0): boolean {
-  const [ownMajor = NaN, ownMinor = NaN] = version.split('.').map(Number)
-  return ownMajor < major || (ownMajor === major && ownMinor < minor)
 }
 
 function adviceFor(status: number): string {

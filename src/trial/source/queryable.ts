@@ -20,14 +20,23 @@ import { PastCache } from './past-cache.ts'
 import type { ApiParameters, Prometheus } from './prometheus.ts'
 import type { PrometheusSamples } from './samples.ts'
 
-/** `untilMs` is Infinity if the trial does not scrape. */
-export type Past = Readonly<{ prometheus: Prometheus; samples: PrometheusSamples; untilMs: number; clock: Clock }>
+export type Past = Readonly<{
+  prometheus: Prometheus
+  samples: PrometheusSamples
+  /** Infinity if the trial does not scrape. */
+  untilMs: number
+  /** Receives the queries of rules whose last read of earlier samples has not succeeded. */
+  queriesWithoutPast: Set<string>
+  clock: Clock
+}>
 
-export function withPast(own: Queryable, { prometheus, samples, untilMs, clock }: Past): Queryable {
+export function withPast(own: Queryable, { prometheus, samples, untilMs, queriesWithoutPast, clock }: Past): Queryable {
   const cache = new PastCache(samples, untilMs, clock)
   const readPast = async (query: ReadQuery, signal: Cancellation): Promise<readonly SeriesColumns[]> =>
     query.startMs > untilMs ? [] : samples.read({ ...query, endMs: Math.min(query.endMs, untilMs) }, signal)
-  const readForRule = async (query: ReadQuery): Promise<FlatSeries> => (query.startMs > untilMs ? flattenSeries([]) : cache.read(query))
+  const readFlat = async (query: ReadQuery, signal: Cancellation): Promise<FlatSeries[]> =>
+    query.startMs > query.endMs ? [] : [flattenSeries(await samples.chunks(query, signal), query)]
+  const readForRule = async (query: ReadQuery): Promise<FlatSeries[]> => (query.startMs > untilMs ? [] : cache.read(query))
   const parametersOf = ({ matchers, startMs, endMs, limit }: SelectRequest): ApiParameters => ({
     'match[]': matchers.map((selector) => `{${selector.map((matcher) => printMatcher(matcher)).join(',')}}`),
     start: String(Math.max(startMs, 0) / 1000),
@@ -40,15 +49,24 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, clock }
     isLocal: () => false,
     direct: () => null,
     async leaves(stage, query, read) {
-      const readAll = (readOne: (selector: ReadQuery) => Promise<FlatSeries>): Promise<FlatSeries[][]> =>
-        Promise.all(stage.leaves.map((leaf) => Promise.all(selectorsOf(leaf, false).map(readOne))))
+      const readAll = (readOne: (selector: ReadQuery) => Promise<FlatSeries[]>): Promise<FlatSeries[][]> =>
+        Promise.all(stage.leaves.map(async (leaf) => (await Promise.all(selectorsOf(leaf, false).map(readOne))).flat()))
+
       if (query.bucket?.isComparison === true) {
-        const flat = await readAll((selector) => samples.read(selector, read.signal).then(flattenSeries))
+        const flat = await readAll((selector) => readFlat(selector, read.signal))
         return own.leaves({ ...stage, flat, localFromMs: stage.leaves.map(({ endMs }) => endMs + 1) }, query, read)
       }
-      if (stage.leaves.every(({ startMs }) => startMs > untilMs)) return own.leaves(stage, query, read)
+
       const isRule = query.form === 'vector' && untilMs < Infinity
-      const flat = await readAll(isRule ? readForRule : (selector) => readPast(selector, read.signal).then(flattenSeries))
+      if (!isRule) {
+        const flat = await readAll((selector) => readFlat({ ...selector, endMs: Math.min(selector.endMs, untilMs) }, read.signal))
+        return own.leaves({ ...stage, flat }, query, read)
+      }
+
+      // Noted first, because the rule may time out before the read ends
+      queriesWithoutPast.add(query.query)
+      const flat = await readAll(readForRule)
+      queriesWithoutPast.delete(query.query)
       return own.leaves({ ...stage, flat }, query, read)
     },
     pushdownFromMs: async (query) =>
@@ -85,7 +103,8 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, clock }
   }
 }
 
-const hasEnded = ({ values }: SeriesColumns): boolean => isStaleAt(new Uint32Array(values.buffer, values.byteOffset), values.length - 1)
+export const hasEnded = ({ values }: SeriesColumns): boolean =>
+  isStaleAt(new Uint32Array(values.buffer, values.byteOffset), values.length - 1)
 
 function lastOf(all: readonly SeriesColumns[]): LatestResponse {
   return {

@@ -2,76 +2,106 @@
 //
 // Remote read adds the external labels to every series that lacks them, and turns a matcher for one of them into a matcher for its absence.
 // Both are undone here. Where series also have such a label as their own, those with and without it are requested separately.
+import { chunkedContentType, decodeFrames, type ChunkedSeries } from '../../../protocols/remote/read-chunks.ts'
+import { decodeReadResponse, encodeReadRequest } from '../../../protocols/remote/read-client.ts'
 import type { ReadQuery } from '../../../protocols/remote/read.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
-import { silentLogger } from '../../base/logger.ts'
-import { MetricsRegistry } from '../../base/metrics.ts'
-import { equals } from '../../model/matcher.ts'
-import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import { labelPairs, labelsFrom, labelValue, withoutLabels, type Labels } from '../../model/labels.ts'
-import type { Clock } from '../../ports/clock.ts'
-import type { HttpClient } from '../../ports/http.ts'
-import { RemoteRead } from '../../query/remote-read/reader.ts'
+import { equals } from '../../model/matcher.ts'
+import type { HttpResponse } from '../../ports/http.ts'
+import { decodeSeries } from '../../query/remote-read/reader.ts'
+import { columnsOf } from '../../query/remote-read/series-part.ts'
 import type { SeriesColumns } from '../../storage/shared/operations.ts'
+import { sampleCount } from '../../tsdb/chunks/decode.ts'
+import { encodeChunks } from '../../tsdb/chunks/encode.ts'
 import { requestTimeoutMs, type Prometheus, type PrometheusFacts } from './prometheus.ts'
 
 const responseBytesMax = 16 << 20
+const decompressedBytesMax = 16 * responseBytesMax
+const requestHeaders = {
+  'content-encoding': 'snappy',
+  'accept-encoding': 'snappy',
+  'content-type': 'application/x-protobuf',
+  'x-prometheus-remote-read-version': '0.1.0',
+}
 
 export type ExternalLabels = Pick<PrometheusFacts, 'externalLabels' | 'storedExternal'>
 
 export class PrometheusSamples {
+  /** Infinity without --max-samples. */
   readonly max: number
   count = 0
   external: ExternalLabels = { externalLabels: [], storedExternal: [] }
-  readonly #remote: RemoteRead
+  readonly #prometheus: Prometheus
 
-  constructor({ url, client }: Prometheus, max: number, { clock, userAgent }: Readonly<{ clock: Clock; userAgent: string }>) {
+  constructor(prometheus: Prometheus, max: number) {
+    this.#prometheus = prometheus
     this.max = max
-    const bounded: HttpClient = {
-      request: (request) =>
-        client.request({ ...request, bodyBytesMax: responseBytesMax }).catch((thrown: unknown) => {
-          if (!hasCode(thrown, 'TOO_LARGE')) throw thrown
-          // Prometheus has done the work all the same. A sample takes about one byte
-          this.count += responseBytesMax
-          throw new PromhiveError('TOO_LARGE', tooLarge)
-        }),
-      close: async () => {},
-    }
-    const unused = { metrics: new MetricsRegistry(), logger: silentLogger, localStartMs: async () => Infinity }
-    this.#remote = new RemoteRead({ ...unused, http: { client: () => bounded }, clock, userAgent })
-    const endpoint = { url: `${url}/api/v1/read`, name: '', headers: {}, http: defaultHttpClientOptions, timeoutMs: requestTimeoutMs }
-    const everything = { readRecent: true, requiredMatchers: {}, filterExternalLabels: false, chunkedReadLimitBytes: responseBytesMax }
-    void this.#remote.apply([{ ...endpoint, ...everything }], [])
   }
 
-  /** Never returns a part. Throws TOO_LARGE beyond the bounds, and UNAVAILABLE. */
-  async read({ matchers, startMs, endMs }: ReadQuery, signal: Cancellation): Promise<readonly SeriesColumns[]> {
+  /** Like `chunks`, but decoded. */
+  async read(query: ReadQuery, signal: Cancellation): Promise<readonly SeriesColumns[]> {
+    return (await this.chunks(query, signal)).map((one) => decodeSeries(one, query)).filter(({ times }) => times.length > 0)
+  }
+
+  /** The chunks may reach beyond the range. Never returns a part: throws TOO_LARGE beyond the bounds, UNAVAILABLE or DECODE. */
+  async chunks({ matchers, startMs, endMs }: ReadQuery, signal: Cancellation): Promise<readonly ChunkedSeries[]> {
     if (this.count >= this.max) throw new PromhiveError('TOO_LARGE', `the trial has read its ${this.max} samples: raise --max-samples`)
+
     const parts = partsOf(matchers, this.external)
-    const { series, warnings } = await this.#remote.read(
-      parts.map((part) => ({ matchers: part.matchers, startMs, endMs, stepMs: 0 })),
-      signal,
-    )
-    const [problem] = warnings
-    if (problem !== undefined)
-      throw problem.endsWith(tooLarge) ? new PromhiveError('TOO_LARGE', tooLarge) : new PromhiveError('UNAVAILABLE', problem)
-    const found = parts.flatMap(({ added }, i) => series[i]!.map((one) => ({ ...one, labels: withoutPairs(one.labels, added) })))
-    this.count += sampleCount(found)
-    return found.filter(({ times }) => times.length > 0)
+    const request = encodeReadRequest(parts.map((part) => ({ matchers: part.matchers, startMs, endMs, stepMs: 0 })))
+    const results = resultsOf(await this.#post(request, signal), parts.length)
+
+    const found = parts.flatMap(({ added }, i) => results[i]!.map((one) => ({ ...one, labels: withoutPairs(one.labels, added) })))
+    for (const { chunks } of found) for (const { encoding, bytes } of chunks) this.count += sampleCount(encoding, bytes)
+    return found
+  }
+
+  async #post(body: Uint8Array, signal: Cancellation): Promise<HttpResponse> {
+    const { url, client } = this.#prometheus
+    const limits = { timeoutMs: requestTimeoutMs, bodyBytesMax: responseBytesMax, signal }
+    try {
+      return await client.request({
+        ...limits,
+        method: 'POST',
+        url: `${url}/api/v1/read`,
+        headers: requestHeaders,
+        body,
+        compression: false,
+      })
+    } catch (thrown) {
+      if (!hasCode(thrown, 'TOO_LARGE')) throw thrown
+      // Prometheus has done the work all the same. A sample takes about one byte
+      this.count += responseBytesMax
+      throw new PromhiveError('TOO_LARGE', `a trial reads at most ${responseBytesMax >> 20} MiB for one selector`)
+    }
   }
 }
 
-const tooLarge = `a trial reads at most ${responseBytesMax >> 20} MiB for one selector`
-
 export const hasCode = (thrown: unknown, ...codes: readonly PromhiveError['code'][]): boolean =>
   thrown instanceof PromhiveError && codes.includes(thrown.code)
-export const sampleCount = (all: readonly SeriesColumns[]): number => all.reduce((sum, { times }) => sum + times.length, 0)
+
+function resultsOf({ status, headers, body }: HttpResponse, queries: number): ChunkedSeries[][] {
+  const contentType = headers['content-type'] ?? ''
+  if (status === 200 && contentType.startsWith(chunkedContentType)) return decodeFrames(body, queries, responseBytesMax)
+  if (status !== 200 || !contentType.startsWith('application/x-protobuf')) {
+    const text = new TextDecoder().decode(body.subarray(0, 200)).trim()
+    throw new PromhiveError('UNAVAILABLE', `cannot read samples of Prometheus: status ${status}, type "${contentType}". ${text}`.trim())
+  }
+
+  const results = decodeReadResponse(body, decompressedBytesMax)
+  if (results.length !== queries)
+    throw new PromhiveError('DECODE', `cannot read samples of Prometheus: ${results.length} results for ${queries} queries`)
+  return results.map((series) => series.map((one) => ({ labels: one.labels, chunks: encodeChunks(columnsOf(one)) })))
+}
+
+export const literalPattern = (text: string): string => text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')
 
 function partsOf(wanted: ReadQuery['matchers'], { externalLabels, storedExternal }: ExternalLabels) {
   const literal = wanted.map((one) =>
     one.kind === '=' && one.value !== '' && one.value === labelValue(externalLabels, one.name)
-      ? { ...one, kind: '=~' as const, value: one.value.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&') }
+      ? { ...one, kind: '=~' as const, value: literalPattern(one.value) }
       : one,
   )
   let parts = [{ matchers: literal, added: externalLabels }]

@@ -5,6 +5,7 @@ import {
   migrationGuidePath,
   nextStepOf,
   readingText,
+  scopeText,
   tallyOf,
   trialPath,
   verdicts,
@@ -47,6 +48,7 @@ export default function TrialPage() {
         </Notice>
       ))}
       <h2>Is it the same?</h2>
+      <p class="quiet">{scopeText(report)}</p>
       <Comparisons {...report} />
       <h2>What would not move?</h2>
       {obstacles.length === 0 && nothing}
@@ -68,14 +70,17 @@ export default function TrialPage() {
   )
 }
 
-function Headline({ comparisons, progress, problems }: TrialReport) {
+function summaryOf({ comparisons, progress, problems, obstacles, scrapes }: TrialReport) {
   const has = (verdict: Verdict): boolean => withVerdict(comparisons, verdict).length > 0
-  const [kind, text] =
-    progress !== '' ? (['waiting', progress] as const)
-    : has('different') ? (['bad', 'differences found'] as const)
-    : problems.length > 0 || !has('equal') ? (['warning', 'incomplete'] as const)
-    : has('version') ? (['warning', 'only known changes found'] as const)
-    : (['good', 'no difference found'] as const) // prettier-ignore
+  if (progress !== '') return { kind: 'waiting', text: progress } as const
+  if (has('different')) return { kind: 'bad', text: 'differences found' } as const
+  if (problems.length > 0 || !has('equal')) return { kind: 'warning', text: 'incomplete' } as const
+  if (has('version') || obstacles.length > 0) return { kind: 'warning', text: 'needs attention' } as const
+  return { kind: 'good', text: scrapes ? 'no difference found' : 'the engines agree' } as const
+}
+
+function Headline(report: TrialReport) {
+  const { kind, text } = summaryOf(report)
   return (
     <State of={kind} isBadge>
       {text}

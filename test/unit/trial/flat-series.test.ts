@@ -6,7 +6,12 @@ import { compileMatchers } from '../../../src/model/matching.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { staleHigh, staleLow } from '../../../src/model/staleness.ts'
 import { flatPart, flattenSeries } from '../../../src/query/remote-read/flat-series.ts'
-import { remotePart } from '../../../src/query/remote-read/series-part.ts'
+import { decodeSeries } from '../../../src/query/remote-read/reader.ts'
+import { columnsOf, remotePart } from '../../../src/query/remote-read/series-part.ts'
+import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
+
+const noBuckets = { positiveSpans: [], negativeSpans: [], positiveBuckets: new Float64Array(), negativeBuckets: new Float64Array() }
+const emptyHistogram = { ...noBuckets, isFloat: false, schema: 0, zeroThreshold: 1, sum: 0, customBounds: null, counterReset: 0 }
 
 function contentOf(set) {
   const [ids, columns] = [new LabelIds(), new SampleColumns(1)]
@@ -30,7 +35,10 @@ it('flat series give the samples of separate series that are within the range', 
       const times = Float64Array.from({ length: 1 + rng.below(12) }, (_, i) => firstMs + 2 * i)
       const values = times.map(() => rng.next())
       new Uint32Array(values.buffer).set([staleLow, staleHigh], 2 * rng.below(times.length))
-      const histograms = rng.below(4) === 0 ? Array.from(times, (count) => (rng.below(3) === 0 ? null : { count })) : null
+      const histograms =
+        rng.below(4) === 0
+          ? Array.from(times, (count) => (rng.below(3) === 0 ? null : { ...emptyHistogram, count, zeroCount: count }))
+          : null
       return {
         labels: [...[[], ['__name__', 'a'], ['__name__', 'b']][rng.below(3)], 'id', String(rng.below(6))],
         times,
@@ -38,14 +46,23 @@ it('flat series give the samples of separate series that are within the range', 
         histograms,
       }
     })
-    const [startMs, shard] = [rng.below(40), rng.below(2)]
+    const chunked = all.map((one) => ({ labels: one.labels, chunks: encodeChunks(columnsOf(one)) }))
+    const decoded = chunked.map((one) => decodeSeries(one, { startMs: 0, endMs: 100 }))
+    const kept = { startMs: rng.below(10), endMs: 30 + rng.below(30), isShared: seed % 2 === 0 }
+    const startMs = rng.below(40)
+    const shard = rng.below(2)
     const endMs = startMs + rng.below(20)
     const matchers = compileMatchers([[], [equals('__name__', 'a')], [equals('__name__', '')]][rng.below(3)])
     const read = (partOf, series) => contentOf(partOf(series, 2, (one) => one === shard).select(matchers, startMs, endMs))
-    const wanted = read(remotePart, all)
-      .map(([labels, samples]) => [labels, samples.filter(([timeMs]) => timeMs >= startMs && timeMs <= endMs)])
+    const wanted = read(remotePart, decoded)
+      .map(([labels, samples]) => [
+        labels,
+        samples.filter(([timeMs]) => timeMs >= Math.max(startMs, kept.startMs) && timeMs <= Math.min(endMs, kept.endMs)),
+      ])
       .filter(([, samples]) => samples.length > 0)
-    expect(read(flatPart, structuredClone(flattenSeries(all))), `seed ${seed}`).toEqual(wanted)
+    // As in a block, a chunk may span the range without a sample in it
+    const found = read(flatPart, structuredClone(flattenSeries(chunked, kept))).filter(([, samples]) => samples.length > 0)
+    expect(found, `seed ${seed}`).toEqual(wanted)
     compared += wanted.length
   }
   expect(compared).toBeGreaterThan(100)

@@ -1,11 +1,17 @@
 import { afterEach, expect, it, vi } from 'vitest'
+import { Cancel } from '../../../src/base/cancel.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { serverOf } from '../../../src/cli/tool/api-client.ts'
+import { columnsOf } from '../../../src/query/remote-read/series-part.ts'
 import { confinedAlertmanager, confinedServer } from '../../../src/trial/confinement.ts'
 import { divideArguments } from '../../../src/trial/flags.ts'
+import { Reloads } from '../../../src/trial/reloads.ts'
 import { withoutSecrets } from '../../../src/trial/secrets.ts'
 import { gentleClient } from '../../../src/trial/source/gentle-client.ts'
+import { Pace } from '../../../src/trial/source/pace.ts'
 import { PastCache } from '../../../src/trial/source/past-cache.ts'
+import { sampleCount } from '../../../src/tsdb/chunks/decode.ts'
+import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
 
 afterEach(() => vi.useRealTimers())
 function fakeClock() {
@@ -92,17 +98,69 @@ it.each([
 ])('with the error %s, three evaluations read the past %i times', async (code, count) => {
   const times = Float64Array.of(10, 20, 30)
   const read = vi.fn(async () =>
-    code === null ? [{ labels: [], times, values: times, histograms: null }] : Promise.reject(new PromhiveError(code, '')),
+    code === null
+      ? [{ labels: [], chunks: encodeChunks(columnsOf({ times, values: times, histograms: null })) }]
+      : Promise.reject(new PromhiveError(code, '')),
   )
-  const cache = new PastCache({ read }, 30, fakeClock())
+  const cache = new PastCache({ chunks: read }, 30, fakeClock())
   const found = []
   for (const startMs of times)
     found.push(
       await cache.read({ matchers: [], startMs, endMs: startMs + 100 }).then(
-        (series) => series.times.length,
+        ([{ chunks }]) => sampleCount(chunks.encodings[0], chunks.bytes),
         (error) => error.code,
       ),
     )
   expect(found).toEqual(code === null ? [3, 3, 3] : [code, code, code])
   expect(read).toHaveBeenCalledTimes(count)
+})
+
+const dayMs = 86_400_000
+
+it('reads a long window day by day, without a gap, and not beyond the start of the trial', async () => {
+  const chunks = vi.fn(async (_query) => [])
+  await new PastCache({ chunks }, 2.5 * dayMs, fakeClock()).read({ matchers: [], startMs: 0, endMs: 3 * dayMs })
+
+  expect(chunks.mock.calls.map(([query]) => query)).toMatchObject([
+    { startMs: 0, endMs: dayMs - 1 },
+    { startMs: dayMs, endMs: 2 * dayMs - 1 },
+    { startMs: 2 * dayMs, endMs: 2.5 * dayMs },
+  ])
+})
+
+it.each([
+  { name: 'go on for a week at their rate, after a burst', max: Infinity, count: 1_538, lastMs: 7 * dayMs },
+  { name: 'stop at half of a total', max: 100e6, count: 5, lastMs: 0 },
+])('comparisons of 10 million samples $name', async ({ max, count, lastMs }) => {
+  const samples = { count: 0, max }
+  const pace = new Pace(samples, fakeClock(), new Cancel())
+  const startsMs = []
+  const compare = async () => {
+    startsMs.push(Date.now())
+    samples.count += 10e6
+  }
+
+  await Promise.all([...Array.from({ length: 1_538 }, () => pace.run(compare)), vi.runAllTimersAsync()])
+  expect({ count: startsMs.length, lastMs: startsMs.at(-1) }).toEqual({ count, lastMs })
+  expect(pace.isExhausted).toBe(max < Infinity)
+})
+
+it('reloads only after Prometheus has, and repeats a failed reload after a minute', async () => {
+  const facts = { loadedAt: 'first' }
+  const prometheus = { loadedAt: async () => facts.loadedAt, facts: async () => facts }
+  const reload = vi.fn().mockRejectedValueOnce(new Error('invalid'))
+  const reloads = new Reloads({ prometheus, samples: {}, facts, reload, clock: fakeClock() })
+  const follow = async (rules) => {
+    await reloads.follow(rules)
+    return { count: reload.mock.calls.length, failure: reloads.failure?.message }
+  }
+
+  expect(await follow('rules')).toEqual({ count: 0 })
+  facts.loadedAt = 'second'
+  expect(await follow('rules')).toEqual({ count: 1, failure: 'invalid' })
+  vi.advanceTimersByTime(59_999)
+  expect(await follow('rules')).toEqual({ count: 1, failure: 'invalid' })
+  vi.advanceTimersByTime(1)
+  expect(await follow('rules')).toEqual({ count: 2 })
+  expect(await follow('other rules, within the same second')).toEqual({ count: 3 })
 })

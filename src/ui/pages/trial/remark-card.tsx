@@ -1,10 +1,10 @@
 // One list of the trial's report.
 import { useState } from 'preact/hooks'
-import { subjects, type Comparison, type Remark } from '../../../../protocols/http/trial.ts'
+import { basisText, subjects, type Comparison, type Remark } from '../../../../protocols/http/trial.ts'
 import { Button } from '../../design/button.tsx'
 import { WebLink } from '../../design/web-link.tsx'
 import { FoldCard } from '../../parts/fold-card.tsx'
-import { countText } from '../../text.ts'
+import { clockText, countText } from '../../text.ts'
 import styles from './trial.module.css'
 
 type Props = Readonly<{ title: string; all: readonly (Remark & Partial<Comparison>)[]; theirUrl?: string; opens?: boolean }>
@@ -16,14 +16,19 @@ export function RemarkCard({ title, all, theirUrl = '', opens = false }: Props) 
     <FoldCard title={title} figures={countText(all.length)} opens={opens}>
       {() => (
         <ul class={styles.remarks}>
-          {all.slice(0, shownMax).map(({ subject, name, detail, links }, i) => (
+          {all.slice(0, shownMax).map(({ subject, name, detail, remedy, links, ...basis }, i) => (
             <li key={i}>
               <div>
                 {name}
-                {subject && <div class="quiet small">{subjects[subject]}</div>}
+                {subject && <div class="quiet small">{[subjects[subject], basisText(basis, clockText)].filter(Boolean).join(' · ')}</div>}
               </div>
               <div>
                 <span class="quiet">{detail}</span>
+                {remedy && (
+                  <div>
+                    <strong>Remedy:</strong> {remedy}
+                  </div>
+                )}
                 {links && (
                   <div class={styles.links}>
                     <WebLink to={new URL(links.ours, location.href).href}>In Promhive</WebLink>

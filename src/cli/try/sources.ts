@@ -1,0 +1,48 @@
+// Opens the servers from which a trial reads.
+import { Cancel } from '../../base/cancel.ts'
+import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { metricNameLabel } from '../../model/labels.ts'
+import { equals } from '../../model/matcher.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { nodeHttp } from '../../ports/node/http/http.ts'
+import { buildInfo } from '../../server/prometheus/build-info.ts'
+import { gentleClient } from '../../trial/source/gentle-client.ts'
+import { Prometheus } from '../../trial/source/prometheus.ts'
+import { PrometheusSamples } from '../../trial/source/samples.ts'
+import { serverOf } from '../tool/api-client.ts'
+import { openGrafana } from '../tool/import-dashboards.ts'
+import { toolIo } from '../tool/tool-io.ts'
+import type { TrialSetup } from './assemble.ts'
+import type { CommandLine } from './command-line.ts'
+import { say } from './terminal.ts'
+
+export type Sources = Pick<TrialSetup, 'prometheus' | 'samples' | 'facts' | 'grafana'>
+
+/** Rejects unless Prometheus answers queries and remote reads. */
+export async function openSources({ url, flags, samplesMax }: CommandLine, clock: Clock): Promise<Sources> {
+  const io = toolIo()
+  const ofGrafana = { url: flags.grafana, tokenFile: flags['grafana.token-file'], httpConfigFile: flags['grafana.http.config.file'] }
+  const grafana = flags.grafana === '' ? null : openGrafana(ofGrafana, io)
+
+  const { base, options } = serverOf({ url, httpConfigFile: flags['http.config.file'] }, io)
+  const client = nodeHttp({ environment: process.env, userAgent: `Promhive-trial/${buildInfo.version}` }).client(options)
+  const onPause = (ms: number): void => say(`Prometheus is slow, so the trial pauses for ${Math.round(ms / 1000)} s.`)
+  const prometheus = new Prometheus(base, gentleClient(client, clock, onPause))
+  await prometheus.get('query', { query: '1' })
+
+  const samples = new PrometheusSamples(prometheus, samplesMax)
+  await checkRemoteRead(samples, Math.floor(clock.nowMs()))
+
+  const facts = await prometheus.facts()
+  samples.external = facts
+  return { prometheus, samples, facts, grafana }
+}
+
+async function checkRemoteRead(samples: PrometheusSamples, nowMs: number): Promise<void> {
+  try {
+    await samples.read({ matchers: [equals(metricNameLabel, 'up')], startMs: nowMs, endMs: nowMs }, new Cancel())
+  } catch (thrown) {
+    const advice = 'Give the URL of a Prometheus itself, and let proxies pass POST /api/v1/read.'
+    throw new PromhiveError('UNAVAILABLE', `this server has no remote read, which a trial needs. ${advice}\n${messageOf(thrown)}`)
+  }
+}

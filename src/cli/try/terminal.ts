@@ -1,0 +1,68 @@
+// What a running trial prints. Progress goes to standard error, so that standard output has only the reports.
+import { isDifference, verdicts, type TrialReport } from '../../../protocols/http/trial.ts'
+import { samplesPerSecond } from '../../trial/source/pace.ts'
+import { oneLine } from '../tool/terminal-text.ts'
+import { toolIo } from '../tool/tool-io.ts'
+import { itemLines, reportText } from './report-text.ts'
+
+export const say = (line: string): void => console.error(oneLine(line))
+
+export class Terminal {
+  readonly #io = toolIo()
+  readonly #url: string
+  readonly #announced = new Set<string>()
+
+  /** @param url of the trial. */
+  constructor(url: string) {
+    this.#url = url
+  }
+
+  introduce({ prometheus, samplesMax, scrapes, switchedOff }: TrialReport, directory: string): void {
+    const reading =
+      samplesMax === null
+        ? `Over time, it compares at most ${samplesPerSecond.toLocaleString('en')} samples a second`
+        : `It reads at most ${samplesMax.toLocaleString('en')} samples`
+
+    say(`This is a trial beside Prometheus ${prometheus.version}. It notifies nobody, and writes only to ${directory}.`)
+    say(`${reading}, and scrapes ${scrapes ? 'your targets' : 'nothing'}.`)
+    if (switchedOff.length > 0) say(`Switched off: ${switchedOff.map(({ name }) => name).join(', ')}`)
+    if (process.env['PROMHIVE_CONTAINER'] === '1' && this.#url.includes('//127.0.0.1:'))
+      say('To reach it in a container, publish the port of --web.listen-address=:9099.')
+    this.#invite()
+  }
+
+  /** Prints the progress, and each problem and difference once. */
+  announce({ progress, problems, comparisons, prometheus }: TrialReport): void {
+    if (progress !== '') this.#sayOnce(progress, [`${progress} …`])
+    for (const problem of problems) this.#sayOnce(problem, [problem])
+
+    for (const one of comparisons.filter(isDifference)) {
+      // A known change may affect all targets alike
+      const key = one.subject === 'stored' && one.verdict === 'version' ? one.remedy : one.name
+      this.#sayOnce(`${one.subject} ${one.verdict} ${key}`, [`${verdicts[one.verdict]}:`, ...itemLines(one, this.#url, prometheus.url)])
+    }
+  }
+
+  printFirstReport(report: TrialReport): void {
+    this.#print(`${reportText(report, this.#url, 5)}\n`)
+    this.#invite()
+  }
+
+  printLastReport(report: TrialReport): void {
+    this.#print(reportText(report, null, process.stdout.isTTY ? 20 : Infinity))
+  }
+
+  #invite(): void {
+    say(`Open ${this.#url}/trial for the report. Ctrl+C ends the trial.`)
+  }
+
+  #sayOnce(key: string, lines: readonly string[]): void {
+    if (!this.#announced.has(key)) lines.forEach(say)
+    this.#announced.add(key)
+  }
+
+  #print(text: string): void {
+    this.#io.print(text)
+    this.#io.flush()
+  }
+}

@@ -1,0 +1,48 @@
+// The selectors on which a query depends, and what their stored series mean for its verdict.
+import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
+import { isDifference, type Outcome } from '../../../protocols/http/trial.ts'
+import { allFeatures, parseExpr } from '../../promql/parse/parse.ts'
+import { selectorsOf } from '../../rules/expression.ts'
+import { exactName, usuallyEmpty } from '../../rules/selectors/needs.ts'
+import type { Selector } from '../../rules/selectors/stored-series.ts'
+
+/**
+ * Includes the selectors of the recording rules that a query reads, before its own. Such a rule also reads the earlier samples of
+ * Prometheus, so it would hide a lost metric for as long as its window lasts.
+ */
+export function selectorsByQuery(queries: readonly string[], groups: readonly RuleGroupStatus[]): Map<string, Selector[]> {
+  const recording = groups.flatMap(({ rules }) => rules.filter(({ kind }) => kind === 'recording'))
+  const byName = Map.groupBy(recording, ({ name }) => name)
+
+  const collect = (query: string, visited: Set<string>): Selector[] => {
+    if (visited.has(query)) return []
+    visited.add(query)
+
+    const { expr } = parseExpr(query, allFeatures)
+    const own = expr === null ? [] : selectorsOf(expr).map(({ matchers }) => matchers)
+    const inputs = own.flatMap((matchers) => byName.get(exactName(matchers)) ?? []).flatMap((rule) => collect(rule.query, visited))
+    return [...inputs, ...own.filter((matchers) => !usuallyEmpty.has(exactName(matchers)))]
+  }
+  return new Map(queries.map((query) => [query, collect(query, new Set())]))
+}
+
+/** A query is equal only if the engines agree, and each of its selectors finds the same series. */
+export function combinedOutcome(ofEngines: Outcome, ofSelectors: readonly Outcome[]): Outcome {
+  const difference = ofSelectors.find(isDifference)
+  if (difference !== undefined) {
+    if (!isDifference(ofEngines)) return difference
+    return {
+      ...ofEngines,
+      verdict: difference.verdict === 'different' ? 'different' : ofEngines.verdict,
+      detail: `${difference.detail} The engines also differ. ${ofEngines.detail}`,
+      remedy: [difference.remedy, ofEngines.remedy].join(' ').trim(),
+    }
+  }
+
+  const areAllEmpty = ofSelectors.length > 0 && ofSelectors.every(({ series }) => series === 0)
+  const doubt = areAllEmpty
+    ? 'Neither server stores its series at present.'
+    : ofSelectors.find(({ verdict }) => verdict === 'unknown')?.detail
+  if (doubt === undefined || ofEngines.verdict !== 'equal') return ofEngines
+  return { ...ofEngines, verdict: 'unknown', detail: `The engines agree. ${doubt}` }
+}

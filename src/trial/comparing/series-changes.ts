@@ -1,0 +1,78 @@
+// Recognizes the changes between versions of Prometheus by which the same target gives other series.
+import type { VersionChangeId } from '../../config/version-changes/changes.ts'
+import {
+  labelPairs,
+  labelsEqual,
+  labelsFrom,
+  labelsKey,
+  labelValue,
+  metricName,
+  metricNameLabel,
+  withLabel,
+  type Labels,
+} from '../../model/labels.ts'
+import { openMetricsFloat, parseGoFloat } from '../../model/number-text.ts'
+
+export type Sides<T> = Readonly<{ ours: T; theirs: T }>
+/** A series that has not ended, with the time and the kind of its last sample. */
+export type CurrentSeries = Readonly<{ labels: Labels; timeMs: number; isHistogram: boolean }>
+/** `unexplained` has the keys of the metric's series that differ for another reason, if only because they are new. */
+type MetricChange = Readonly<{ ids: ReadonlySet<VersionChangeId>; unexplained: ReadonlySet<string> }>
+/** By the name of the metric, in the spellings of both servers. */
+export type MetricChanges = ReadonlyMap<string, MetricChange>
+
+export function withoutDefaultPort(labels: Labels): Labels {
+  return withLabel(labels, 'instance', labelValue(labels, 'instance').replace(/:(80|443)$/, ''))
+}
+
+export function withFloatBounds(labels: Labels): Labels {
+  let result = labels
+  for (const name of ['le', 'quantile']) {
+    const bound = parseGoFloat(labelValue(labels, name))
+    if (bound !== null) result = withLabel(result, name, openMetricsFloat(bound))
+  }
+  return result
+}
+
+function withUnderscores(labels: Labels): Labels {
+  const escaped = (name: string): string => name.replace(/^\d|\W/gu, '_')
+  return labelsFrom(labelPairs(labels).map(([name, value]) => [escaped(name), name === metricNameLabel ? escaped(value) : value] as const))
+}
+
+/** Each function removes the effect of its change. */
+const spellings = [
+  { id: 'utf8Names', normalize: withUnderscores },
+  { id: 'defaultPort', normalize: withoutDefaultPort },
+  { id: 'bounds', normalize: withFloatBounds },
+] as const
+
+function normalized(labels: Labels, except?: VersionChangeId): Labels {
+  return spellings.reduce((result, { id, normalize }) => (id === except ? result : normalize(result)), labels)
+}
+
+/** Takes the series of a target that only one server has. */
+export function changesByMetric({ ours, theirs }: Sides<readonly CurrentSeries[]>): MetricChanges {
+  const keyOf = ({ labels }: CurrentSeries): string => labelsKey(normalized(labels))
+  const ownByKey = new Map(ours.map((one) => [keyOf(one), one]))
+  const otherByKey = new Map(theirs.map((one) => [keyOf(one), one]))
+
+  // In place of a native histogram, a target sends the series of a classic one
+  const familyOf = ({ labels }: CurrentSeries): string => metricName(withUnderscores(labels)).replace(/_(bucket|count|sum)$/, '')
+  const nativeFamilies = new Set(theirs.filter(({ isHistogram }) => isHistogram).map(familyOf))
+
+  const changesOf = (series: CurrentSeries): VersionChangeId[] => {
+    const key = keyOf(series)
+    const own = ownByKey.get(key)
+    const other = otherByKey.get(key)
+    if (own === undefined || other === undefined) return nativeFamilies.has(familyOf(series)) ? ['nativeHistograms'] : []
+    return spellings.map(({ id }) => id).filter((id) => !labelsEqual(normalized(own.labels, id), normalized(other.labels, id)))
+  }
+
+  const found = new Map<string, MetricChange>()
+  for (const [name, series] of Map.groupBy([...ours, ...theirs], ({ labels }) => metricName(labels))) {
+    const changes = series.map(changesOf)
+    const unexplained = series.filter((_, i) => changes[i]!.length === 0).map(({ labels }) => labelsKey(labels))
+    if (unexplained.length < series.length) found.set(name, { ids: new Set(changes.flat()), unexplained: new Set(unexplained) })
+  }
+  return found
+}

@@ -1,0 +1,111 @@
+// Compares the label sets that both servers have stored for a target or a selector.
+//
+// The servers scrape at different moments, and series come and go. So a series that only one server has is at first a suspect. It becomes
+// a difference if, two intervals later, it has a newer sample and the other server still lacks it.
+import type { Outcome } from '../../../protocols/http/trial.ts'
+import { largest } from '../../base/extremes.ts'
+import { describeChange, type VersionChangeId } from '../../config/version-changes/changes.ts'
+import { compareLabels, labelsKey, metricName, printSeries, type Labels } from '../../model/labels.ts'
+import { remedies } from '../remedies.ts'
+import { notCompared } from './expressions.ts'
+import type { CurrentSeries, Sides } from './series-changes.ts'
+
+export type SeriesContext = Readonly<{
+  /** How often the series gets a sample. */
+  intervalMs: (labels: Labels) => number
+  /** The outcome if only the circumstances of a trial may keep the series from one server; otherwise null. */
+  doubt: (labels: Labels, holder: 'ours' | 'theirs') => Outcome | null
+  /** The known changes for which only one server has the series. */
+  changes: (labels: Labels) => readonly VersionChangeId[]
+}>
+
+/** `ours` and `theirs` have the series that the other server lacks. */
+export type SeriesMatch = Sides<readonly CurrentSeries[]> & Readonly<{ common: readonly CurrentSeries[] }>
+
+export const waiting = notCompared('Waits for the series that the trial stores.')
+
+const suspectsMax = 500
+const namesMax = 5
+/** For a scrape's samples to be stored. */
+const marginMs = 2_000
+
+export function matchSeries({ ours, theirs }: Sides<readonly CurrentSeries[]>, normalize = (labels: Labels) => labels): SeriesMatch {
+  const keyOf = ({ labels, isHistogram }: CurrentSeries): string => `${isHistogram} ${labelsKey(normalize(labels))}`
+  const ownKeys = new Set(ours.map(keyOf))
+  const otherKeys = new Set(theirs.map(keyOf))
+  const { common = [], other = [] } = Object.groupBy(theirs, (one) => (ownKeys.has(keyOf(one)) ? 'common' : 'other'))
+  return { common, ours: ours.filter((one) => !otherKeys.has(keyOf(one))), theirs: other }
+}
+
+export class SeriesCheck {
+  outcome: Outcome = waiting
+  /** The times of their last samples, by their labels. */
+  #suspects = new Map<string, number>()
+
+  /** Returns after how many milliseconds a further check can decide, or null if this one has. */
+  update(match: SeriesMatch, context: SeriesContext, atMs: number): number | null {
+    const unmatched = [...match.theirs, ...match.ours]
+    const doubts = [
+      ...match.theirs.map(({ labels }) => context.doubt(labels, 'theirs')),
+      ...match.ours.map(({ labels }) => context.doubt(labels, 'ours')),
+    ]
+    const certain = unmatched.filter((_, i) => doubts[i] === null)
+    const hasLasted = ({ labels, timeMs }: CurrentSeries): boolean => timeMs > (this.#suspects.get(labelsKey(labels)) ?? Infinity)
+    const lasting = certain.filter(hasLasted)
+
+    const isFirstSight = certain.length > 0 && this.#suspects.size === 0
+    if (isFirstSight || (lasting.length === 0 && doubts.includes(waiting))) {
+      this.#suspects = suspectsOf(unmatched)
+      return 2 * largest(unmatched.map(({ labels }) => context.intervalMs(labels))) + marginMs
+    }
+
+    const outcome = lasting.length > 0 ? difference(match, lasting, context) : (doubts.find((one) => one !== null) ?? agreement(match))
+    this.outcome = { ...outcome, atMs, series: match.common.length + Math.max(match.ours.length, match.theirs.length) }
+    this.#suspects = new Map()
+    return null
+  }
+}
+
+/** Takes the newest series of every metric, so that many ended or harmless ones do not hide another. */
+function suspectsOf(all: readonly CurrentSeries[]): Map<string, number> {
+  const byMetric = Map.groupBy(all, ({ labels }) => metricName(labels))
+  const countEach = Math.ceil(suspectsMax / byMetric.size)
+  const chosen = byMetric.values().flatMap((series) => series.toSorted((a, b) => b.timeMs - a.timeMs).slice(0, countEach))
+  return new Map(chosen.map(({ labels, timeMs }) => [labelsKey(labels), timeMs]))
+}
+
+const namesOf = (all: readonly CurrentSeries[]): Set<string> => new Set(all.map(({ labels }) => metricName(labels)))
+
+/** No mismatch has lasted. That says nothing about a metric of which the servers share no series. */
+function agreement({ common, ours, theirs }: SeriesMatch): Outcome {
+  const shared = namesOf(common)
+  const unshared = [...namesOf([...theirs, ...ours])].find((name) => !shared.has(name))
+  if (unshared === undefined) return { verdict: 'equal', detail: '' }
+  return notCompared(`The series of ${unshared} have ended, or change from scrape to scrape.`)
+}
+
+function difference(match: SeriesMatch, lasting: readonly CurrentSeries[], context: SeriesContext): Outcome {
+  const unexplained = lasting.filter(({ labels }) => context.changes(labels).length === 0)
+  const changes = [...new Set(lasting.flatMap(({ labels }) => context.changes(labels)))].map(describeChange)
+
+  // Most targets have other bounds, which rarely matter, so other series are the better examples
+  const renamed = lasting.filter(({ labels }) => context.changes(labels).some((id) => id !== 'bounds'))
+  const examples = new Set([unexplained, renamed, lasting].find(({ length }) => length > 0))
+  const findings = [...sideText('Prometheus', match.theirs, examples), ...sideText('Promhive', match.ours, examples)]
+
+  return {
+    verdict: unexplained.length > 0 ? 'different' : 'version',
+    detail: [...findings, ...changes.map(({ detail }) => detail)].join(' '),
+    remedy: [...(unexplained.length > 0 ? [remedies.stored] : []), ...changes.map(({ remedy }) => remedy)].join(' '),
+  }
+}
+
+function sideText(server: string, all: readonly CurrentSeries[], examples: ReadonlySet<CurrentSeries>): string[] {
+  const shown = all.filter((one) => examples.has(one)).toSorted((a, b) => compareLabels(a.labels, b.labels))
+  if (shown.length === 0) return []
+
+  const first = printSeries(shown[0]!.labels)
+  const otherNames = [...namesOf(shown)].slice(1, namesMax)
+  const series = all.length === 1 ? first : `${all.length} series, such as ${[first, ...otherNames].join(', ')}`
+  return [`Only ${server} has ${series}.`]
+}

@@ -1,0 +1,49 @@
+// Notes which targets respond without a known Content-Type, which Prometheus 2 accepted.
+import type { ActiveTarget } from '../../protocols/bus/status.ts'
+import { formatOf } from '../../protocols/exposition/formats.ts'
+import type { ScrapeJob } from '../config/scrape-config.ts'
+import type { Http, HttpClient, HttpResponse } from '../ports/http.ts'
+import type { ServerOutside } from '../ports/outside.ts'
+import type { ScrapedTarget } from './comparing/targets.ts'
+
+export class ContentTypes {
+  readonly #urlsWithout = new Set<string>()
+
+  watching(ports: Required<ServerOutside>): ServerOutside {
+    const scrapeHttp: Http = { client: (options, name) => this.#watched(ports.targets.scrapeHttp.client(options, name)) }
+    return { ...ports, targets: { ...ports.targets, scrapeHttp } }
+  }
+
+  marked(targets: readonly ActiveTarget[], jobs: readonly ScrapeJob[]): ScrapedTarget[] {
+    const strictJobs = new Set(jobs.flatMap(({ options }) => (options.fallbackScrapeProtocol === '' ? [options.jobName] : [])))
+    return targets.map((target) => ({
+      ...target,
+      lacksContentType: target.health === 'down' && strictJobs.has(target.scrapePool) && this.#urlsWithout.has(target.scrapeUrl),
+    }))
+  }
+
+  #watched(client: HttpClient): HttpClient {
+    return {
+      request: async (request) => {
+        let response: HttpResponse | undefined
+        try {
+          response = await client.request(request)
+          return response
+        } finally {
+          if (response?.status === 200 && !hasKnownType(response)) this.#urlsWithout.add(request.url)
+          else this.#urlsWithout.delete(request.url)
+        }
+      },
+      close: () => client.close(),
+    }
+  }
+}
+
+function hasKnownType({ headers }: HttpResponse): boolean {
+  try {
+    formatOf(headers['content-type'] ?? '', '', true)
+    return true
+  } catch {
+    return false
+  }
+}

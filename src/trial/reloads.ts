@@ -1,0 +1,66 @@
+// Reloads the trial when Prometheus has reloaded or restarted. Watching the files instead would put the trial ahead of Prometheus.
+import { messageOf } from '../base/errors.ts'
+import { Serial } from '../base/serial.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { Prometheus, PrometheusFacts } from './source/prometheus.ts'
+import type { PrometheusSamples } from './source/samples.ts'
+
+export type ReloadDependencies = Readonly<{
+  prometheus: Prometheus
+  samples: PrometheusSamples
+  /** Read before the trial loaded its files. */
+  facts: PrometheusFacts
+  /** Loads the trial's files again. */
+  reload: () => Promise<unknown>
+  clock: Clock
+}>
+
+const retryMs = 60_000
+
+export class Reloads {
+  facts: PrometheusFacts
+  /** Of the last reload; null if it has succeeded. */
+  failure: Readonly<{ message: string; atMs: number }> | null = null
+  readonly #deps: ReloadDependencies
+  readonly #serial = new Serial()
+  #loadedAt: string
+  #theirRules: string | undefined
+
+  constructor(deps: ReloadDependencies) {
+    this.#deps = deps
+    this.facts = deps.facts
+    this.#loadedAt = deps.facts.loadedAt
+  }
+
+  /** @param theirRules changes with the rules of Prometheus, which it shows a moment before the time of the reload. */
+  follow(theirRules?: string): Promise<void> {
+    return this.#serial.run(async () => {
+      const { prometheus, clock } = this.#deps
+      const loadedAt = (await prometheus.loadedAt()) || this.#loadedAt
+      this.#theirRules ??= theirRules
+      const rules = theirRules ?? this.#theirRules
+      const isRetryDue = this.failure !== null && clock.monotonicMs() - this.failure.atMs >= retryMs
+      if (loadedAt === this.#loadedAt && rules === this.#theirRules && !isRetryDue) return
+
+      await this.readFacts()
+      await this.reload()
+      this.#loadedAt = loadedAt
+      this.#theirRules = rules
+    })
+  }
+
+  async readFacts(): Promise<void> {
+    this.facts = await this.#deps.prometheus.facts()
+    this.#deps.samples.external = this.facts
+  }
+
+  /** Never rejects. */
+  async reload(): Promise<void> {
+    try {
+      await this.#deps.reload()
+      this.failure = null
+    } catch (thrown) {
+      this.failure = { message: messageOf(thrown), atMs: this.#deps.clock.monotonicMs() }
+    }
+  }
+}

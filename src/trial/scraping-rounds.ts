@@ -1,0 +1,126 @@
+// Compares what both servers do now: their targets, the definitions of their rules, their alerts, and their cost.
+import { withVerdict, type Comparison } from '../../protocols/http/trial.ts'
+import type { ApiBackend } from '../api/prometheus/backend.ts'
+import type { Cancellation } from '../base/cancel.ts'
+import { metricNameLabel, printSeries } from '../model/labels.ts'
+import { equals } from '../model/matcher.ts'
+import type { Clock } from '../ports/clock.ts'
+import type { PromqlFeatures } from '../promql/ast.ts'
+import type { QueryService } from '../query/query-service.ts'
+import { alertContext, withoutServerAddress } from './comparing/alert-context.ts'
+import { AlertComparison } from './comparing/alerts.ts'
+import { CostComparison, type ProcessUsage } from './comparing/cost.ts'
+import { compareDefinitions, definitionsOf } from './comparing/definitions.ts'
+import { pointsOf, type Points } from './comparing/results.ts'
+import { rulesWithoutPast, type ScrapingState } from './comparing/scraping-state.ts'
+import { seriesCountMetric, TargetComparison, type ScrapedTarget } from './comparing/targets.ts'
+import type { Reloads } from './reloads.ts'
+import type { Prometheus } from './source/prometheus.ts'
+import type { PrometheusSamples } from './source/samples.ts'
+import { readAlerts, readGroups, readTargets } from './source/status.ts'
+
+export type ScrapingDependencies = Readonly<{
+  prometheus: Prometheus
+  samples: PrometheusSamples
+  features: PromqlFeatures
+  backend: ApiBackend
+  queries: () => QueryService
+  ownTargets: () => Promise<readonly ScrapedTarget[]>
+  skippedJobs: readonly string[]
+  queriesWithoutPast: ReadonlySet<string>
+  usage: () => ProcessUsage
+  clock: Clock
+}>
+
+export class ScrapingRounds {
+  /** As of the last comparison of targets. */
+  state: ScrapingState
+  readonly cost = new CostComparison()
+  readonly #deps: ScrapingDependencies
+  readonly #reloads: Reloads
+  readonly #signal: Cancellation
+  readonly #targets = new TargetComparison()
+  readonly #alerts = new AlertComparison()
+  #comparisons: readonly Comparison[] = []
+
+  constructor(deps: ScrapingDependencies, reloads: Reloads, signal: Cancellation) {
+    this.#deps = deps
+    this.#reloads = reloads
+    this.#signal = signal
+    this.state = {
+      facts: reloads.facts,
+      targets: [],
+      skipped: [],
+      groups: [],
+      recordedNames: [],
+      queriesWithoutPast: deps.queriesWithoutPast,
+    }
+  }
+
+  list(): Comparison[] {
+    return [...this.#comparisons, ...this.#alerts.list()]
+  }
+
+  problems(): string[] {
+    const [failed, ...others] = rulesWithoutPast(this.state)
+    return failed === undefined ? [] : [`Cannot evaluate ${failed.name}${others.length > 0 ? ' and other rules' : ''}: ${failed.lastError}`]
+  }
+
+  async compareTargets(): Promise<void> {
+    const { prometheus, backend, ownTargets, skippedJobs, features, clock } = this.#deps
+    const theirGroups = await readGroups(prometheus)
+    await this.#reloads.follow(JSON.stringify(definitionsOf(theirGroups, features)))
+    const { facts } = this.#reloads
+    const groups = await backend.rules.groups()
+
+    const { skipped = [], scraped = [] } = Object.groupBy(await readTargets(prometheus), ({ scrapePool }) =>
+      skippedJobs.includes(scrapePool) ? 'skipped' : 'scraped',
+    )
+    const theirs = { targets: scraped, counts: pointsOf(await prometheus.get('query', { query: seriesCountMetric })) }
+    const ours = { targets: await ownTargets(), counts: await this.#ownCounts() }
+
+    const atMs = Math.floor(clock.nowMs())
+    const ofTargets = this.#targets.check(ours, theirs, facts.version, clock.monotonicMs())
+    this.#comparisons = [...compareDefinitions(groups, theirGroups, features), ...ofTargets].map((one) => ({ ...one, atMs }))
+
+    const recording = [...groups, ...theirGroups].flatMap(({ rules }) => rules.filter(({ kind }) => kind === 'recording'))
+    this.state = { ...this.state, facts, targets: this.#targets.pairs, skipped, groups, recordedNames: recording.map(({ name }) => name) }
+    await this.#noteCost()
+  }
+
+  async compareAlerts(): Promise<void> {
+    const { prometheus, backend, clock } = this.#deps
+    const theirs = await readAlerts(prometheus).catch((thrown: unknown) => {
+      this.#alerts.noteOutage()
+      throw thrown
+    })
+    const groups = await backend.rules.groups()
+    const ours = groups.flatMap(({ rules }) => rules.flatMap((rule) => (rule.kind === 'alerting' ? rule.alerts : [])))
+
+    const context = alertContext({ ...this.state, groups })
+    this.#alerts.check(withoutServerAddress(ours, groups), withoutServerAddress(theirs, groups), context, Math.floor(clock.nowMs()))
+  }
+
+  async #noteCost(): Promise<void> {
+    const { prometheus, samples, usage, clock } = this.#deps
+    // Some targets are always coming, going or waiting for their first scrape
+    const equalTargets = withVerdict(this.#comparisons, 'equal').filter(({ subject }) => subject === 'target').length
+    const isSameWork =
+      rulesWithoutPast(this.state).length === 0 &&
+      withVerdict(this.#comparisons, 'different').length === 0 &&
+      equalTargets > 0.98 * (this.state.targets.length + this.state.skipped.length)
+
+    this.cost.note(
+      isSameWork ? { theirs: await prometheus.usage(), ours: usage(), atMs: clock.monotonicMs(), samplesRead: samples.count } : null,
+    )
+  }
+
+  /** This is no query, which could find the count of Prometheus from before the trial. */
+  async #ownCounts(): Promise<Points> {
+    const { queries, clock } = this.#deps
+    const nowMs = Math.round(clock.nowMs())
+    const startMs = nowMs - this.#reloads.facts.lookbackMs
+    const { labels, values } = await queries().selectLast([equals(metricNameLabel, seriesCountMetric)], startMs, nowMs, this.#signal)
+    return new Map(labels.map((one, i) => [printSeries(one), new Map([[nowMs, values[i]]])]))
+  }
+}

@@ -1,0 +1,33 @@
+// Reads the series that have not ended from both servers, each from its own storage.
+import type { Cancellation } from '../../base/cancel.ts'
+import type { Matcher } from '../../model/matcher.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { Read, type Queryable } from '../../query/queryable.ts'
+import type { CurrentSeries, Sides } from '../comparing/series-changes.ts'
+import { hasEnded } from './queryable.ts'
+import type { PrometheusSamples } from './samples.ts'
+
+export type SeriesSources = Readonly<{ ownSeries: () => Queryable; samples: PrometheusSamples; clock: Clock; signal: Cancellation }>
+
+/** The clock of Prometheus or of a target may be ahead. */
+const aheadMs = 600_000
+
+export async function readCurrentSeries(
+  matchers: readonly Matcher[],
+  windowMs: number,
+  { ownSeries, samples, clock, signal }: SeriesSources,
+): Promise<Sides<CurrentSeries[]>> {
+  const nowMs = Math.floor(clock.nowMs())
+  const range = { startMs: nowMs - windowMs, endMs: nowMs + aheadMs }
+  const theirs = await samples.read({ ...range, matchers }, signal)
+  const ours = await ownSeries().latest({ ...range, matchers: [matchers], limit: 0, isCheck: true }, new Read(signal))
+
+  return {
+    ours: ours.flatMap(({ labels, times, histograms }) =>
+      labels.map((one, i) => ({ labels: one, timeMs: times[i]!, isHistogram: Boolean(histograms?.[i]) })),
+    ),
+    theirs: theirs
+      .filter((one) => !hasEnded(one))
+      .map(({ labels, times, histograms }) => ({ labels, timeMs: times.at(-1)!, isHistogram: Boolean(histograms?.at(-1)) })),
+  }
+}

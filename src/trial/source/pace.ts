@@ -1,0 +1,49 @@
+// Runs the comparisons of a trial one at a time, and so slowly that they can go on for days.
+import type { Cancellation } from '../../base/cancel.ts'
+import { Serial } from '../../base/serial.ts'
+import type { Clock } from '../../ports/clock.ts'
+import { pause } from '../../ports/pause.ts'
+import type { PrometheusSamples } from './samples.ts'
+
+export const samplesPerSecond = 25_000
+/** So many samples may be read ahead of the rate, so that the first report does not wait. */
+const burstSamples = 250_000_000
+
+const durationMsOf = (samples: number): number => (1000 * samples) / samplesPerSecond
+
+export class Pace {
+  readonly #samples: Pick<PrometheusSamples, 'count' | 'max'>
+  readonly #clock: Clock
+  readonly #signal: Cancellation
+  readonly #serial = new Serial()
+  /** When the comparisons so far would have ended at exactly the rate. */
+  #scheduledMs = -Infinity
+
+  constructor(samples: Pick<PrometheusSamples, 'count' | 'max'>, clock: Clock, signal: Cancellation) {
+    this.#samples = samples
+    this.#clock = clock
+    this.#signal = signal
+  }
+
+  /** The other half of --max-samples is left for pages and rules. */
+  get isExhausted(): boolean {
+    return this.#samples.count >= this.#samples.max / 2
+  }
+
+  /** Does nothing once the samples are exhausted, or the trial has ended. */
+  run(compare: () => Promise<void>): Promise<void> {
+    return this.#serial.run(async () => {
+      if (this.isExhausted || this.#signal.aborted) return
+
+      const startMs = this.#clock.monotonicMs()
+      const countBefore = this.#samples.count
+      await compare()
+      const endMs = this.#clock.monotonicMs()
+
+      this.#scheduledMs = Math.max(this.#scheduledMs, startMs) + durationMsOf(this.#samples.count - countBefore)
+      const aheadMs = this.#scheduledMs - durationMsOf(burstSamples) - endMs
+      // Prometheus is left alone for at least half of the time
+      await pause(this.#clock, Math.max(aheadMs, endMs - startMs), this.#signal)
+    })
+  }
+}

@@ -1,0 +1,190 @@
+// Judges what the trial itself has stored: the series of each instance, and those that each selector of a rule or panel finds. Engines
+// that agree on the samples of Prometheus say nothing about that, because a target may send each server other names.
+import { isDifference, type Comparison, type Outcome } from '../../protocols/http/trial.ts'
+import { messageOf } from '../base/errors.ts'
+import { largest } from '../base/extremes.ts'
+import { labelsFromObject, labelValue, metricName, metricNameLabel, type Labels } from '../model/labels.ts'
+import { equals, matchersKey } from '../model/matcher.ts'
+import { selectorReads } from '../query/selector-reads.ts'
+import { selectorText } from '../rules/selectors/diagnosis.ts'
+import { exactName, usuallyEmpty } from '../rules/selectors/needs.ts'
+import { StoredSeries, type Selector } from '../rules/selectors/stored-series.ts'
+import { graphLinks, notCompared } from './comparing/expressions.ts'
+import { combinedOutcome, selectorsByQuery } from './comparing/query-selectors.ts'
+import type { ScrapingState } from './comparing/scraping-state.ts'
+import { changesByMetric, withFloatBounds, withoutDefaultPort, type CurrentSeries, type MetricChanges } from './comparing/series-changes.ts'
+import { matchSeries, SeriesCheck, waiting, type SeriesContext, type SeriesMatch } from './comparing/series-check.ts'
+import { instanceKey, intervalMsOf, seriesContext } from './comparing/series-context.ts'
+import { readCurrentSeries, type SeriesSources } from './source/current-series.ts'
+import type { Pace } from './source/pace.ts'
+import { literalPattern } from './source/samples.ts'
+
+export type StoredDependencies = SeriesSources & Readonly<{ pace: Pace }>
+
+/** An instance or a selector. The report names only instances. */
+type Selection = Readonly<{ name: string; matchers: Selector }>
+type Entry = Selection & {
+  readonly check: SeriesCheck
+  dueMs: number
+  /** Checks in a row that have not led to a verdict. */
+  attempts: number
+  /** Only for an instance. */
+  changes?: MetricChanges
+}
+
+const everyMsMax = 600_000
+const quickAttemptsMax = 8
+
+export class StoredRounds {
+  readonly #deps: StoredDependencies
+  #instances = new Map<string, Entry>()
+  #selectors = new Map<string, Entry>()
+  #byQuery = new Map<string, readonly Selector[]>()
+  #queries: readonly Readonly<{ query: string }>[] = []
+
+  constructor(deps: StoredDependencies) {
+    this.#deps = deps
+  }
+
+  get isWaiting(): boolean {
+    return [...this.#instances.values(), ...this.#selectors.values()].some(({ check }) => check.outcome === waiting)
+  }
+
+  list(): Comparison[] {
+    // An instance may occur only in the results of rules
+    const scraped = [...this.#instances.values()].filter(({ check }) => check.outcome.series !== 0)
+    return scraped.map((entry) => ({ subject: 'stored', name: entry.name, ...outcomeOf(entry) }))
+  }
+
+  amended(query: string, ofEngines: Outcome): Outcome {
+    const ofSelectors = this.#byQuery.get(query)?.map((matchers) => outcomeOf(this.#selectors.get(matchersKey(matchers))!))
+    return combinedOutcome(ofEngines, ofSelectors ?? [waiting])
+  }
+
+  /** Brings the next checks forward, because a reload may have applied a remedy. */
+  checkAgainIn(waitMs: number): void {
+    const dueMs = this.#deps.clock.monotonicMs() + waitMs
+    for (const entry of [...this.#instances.values(), ...this.#selectors.values()])
+      if (entry.attempts === 0) entry.dueMs = Math.min(entry.dueMs, dueMs)
+  }
+
+  /** Runs the checks that are due. Instances come first, because they find the causes of what selectors miss. */
+  async run(queries: readonly Readonly<{ query: string }>[], state: ScrapingState): Promise<void> {
+    this.#instances = entriesOf(await instancesOf(state, this.#deps), this.#instances)
+    if (queries !== this.#queries) {
+      this.#queries = queries
+      this.#byQuery = selectorsByQuery(
+        queries.map(({ query }) => query),
+        state.groups,
+      )
+      const all = [...this.#byQuery.values()].flat()
+      const selections = new Map(all.map((matchers) => [matchersKey(matchers), { name: '', matchers }]))
+      this.#selectors = entriesOf(selections, this.#selectors)
+    }
+
+    const everyMs = Math.min(everyMsMax, 20 * state.facts.scrapeIntervalMs)
+    const context = seriesContext(state, (key) => this.#instances.get(key)?.changes)
+    const ofRules = new Set([...usuallyEmpty, ...state.recordedNames])
+    const isScraped = ({ labels }: CurrentSeries): boolean => !ofRules.has(metricName(labels))
+
+    await this.#checkDue(this.#instances, context, everyMs, async (entry) => {
+      const { ours, theirs } = await this.#read(entry.matchers, state)
+      const match = matchSeries({ ours: ours.filter(isScraped), theirs: theirs.filter(isScraped) })
+      entry.changes = changesByMetric(match)
+      return match
+    })
+
+    await this.#checkDue(this.#selectors, context, everyMs, (entry) => this.#matchSelector(entry.matchers, state))
+  }
+
+  async #matchSelector(matchers: Selector, state: ScrapingState): Promise<SeriesMatch> {
+    let found = await this.#read(matchers, state)
+
+    // A selector such as errors{code="500"} is empty until the outage, but other series of its metric show what it will find
+    const name = exactName(matchers)
+    const isEmpty = found.ours.length + found.theirs.length === 0
+    if (isEmpty && this.#instances.values().some(({ changes }) => changes?.has(name))) {
+      const ofTargets = matchers.filter((one) => [metricNameLabel, 'job', 'instance'].includes(one.name))
+      found = await this.#read(ofTargets, state)
+    }
+
+    // The spelling of a bound matters only to a selector that then finds other series
+    return matchSeries(found, withFloatBounds)
+  }
+
+  async #checkDue(
+    entries: ReadonlyMap<string, Entry>,
+    context: SeriesContext,
+    everyMs: number,
+    match: (entry: Entry) => Promise<SeriesMatch>,
+  ): Promise<void> {
+    const { clock, pace } = this.#deps
+    const due = [...entries.values()].filter(({ dueMs }) => dueMs <= clock.monotonicMs())
+
+    for (const entry of due)
+      await pace.run(async () => {
+        const atMs = Math.floor(clock.nowMs())
+        let settleMs: number | null = null
+        try {
+          settleMs = entry.check.update(await match(entry), context, atMs)
+        } catch (thrown) {
+          if (!isDifference(entry.check.outcome))
+            entry.check.outcome = { ...notCompared(`The stored series could not be read: ${messageOf(thrown)}`), atMs }
+        }
+
+        entry.attempts = settleMs === null ? 0 : entry.attempts + 1
+        const waitMs = Math.max(settleMs ?? everyMs, entry.attempts > quickAttemptsMax ? everyMs : 0)
+        entry.dueMs = clock.monotonicMs() + waitMs
+      })
+  }
+
+  /** The samples of a slow job are mostly older than the lookback. */
+  async #read(matchers: Selector, { facts, targets }: ScrapingState) {
+    const recent = await readCurrentSeries(matchers, facts.lookbackMs, this.#deps)
+    if (recent.ours.length > 0 && recent.ours.length === recent.theirs.length) return recent
+
+    const slowestMs = 2 * largest(targets.map(intervalMsOf))
+    return slowestMs > facts.lookbackMs ? readCurrentSeries(matchers, slowestMs, this.#deps) : recent
+  }
+}
+
+function outcomeOf({ matchers, check: { outcome } }: Entry): Outcome {
+  return isDifference(outcome) ? { ...outcome, links: graphLinks(selectorText(matchers)) } : outcome
+}
+
+function entriesOf(selections: ReadonlyMap<string, Selection>, before: ReadonlyMap<string, Entry>): Map<string, Entry> {
+  const create = (selection: Selection): Entry => ({ ...selection, check: new SeriesCheck(), dueMs: -Infinity, attempts: 0 })
+  return new Map(selections.entries().map(([key, selection]) => [key, before.get(key) ?? create(selection)]))
+}
+
+/** The targets that both servers scrape, and the other instances in the trial's series, as `honor_labels` gives them. */
+async function instancesOf(
+  { targets, facts }: ScrapingState,
+  { ownSeries, clock, signal }: SeriesSources,
+): Promise<Map<string, Selection>> {
+  const found = new Map<string, Selection>()
+  for (const { name, own: target, other } of targets)
+    if (other?.health === 'up' && target?.health !== 'down')
+      found.set(instanceKey(other.labels), { name, matchers: instanceMatchers(other.labels) })
+
+  const ofTargets = new Set(targets.map((pair) => instanceKey((pair.own ?? pair.other)!.labels)))
+  const options = { nowMs: Math.floor(clock.nowMs()), lookbackMs: facts.lookbackMs, owner: [], nativeAsClassic: false }
+  const stored = new StoredSeries(selectorReads(ownSeries(), signal), options)
+  for (const job of await stored.values('job', [])) {
+    const instances = await stored.values('instance', [equals('job', job)])
+    if (await stored.isCurrent([equals('job', job), equals('instance', '')])) instances.push('')
+
+    for (const instance of instances) {
+      const labels = labelsFromObject({ job, instance })
+      const name = `${job} › ${instance || 'no instance'}`
+      if (!ofTargets.has(instanceKey(labels))) found.set(instanceKey(labels), { name, matchers: instanceMatchers(labels) })
+    }
+  }
+  return found
+}
+
+function instanceMatchers(labels: Labels): Selector {
+  const instance = labelValue(withoutDefaultPort(labels), 'instance')
+  const withAnyDefaultPort = { name: 'instance', kind: '=~', value: `${literalPattern(instance)}(:80|:443)?` } as const
+  return [equals('job', labelValue(labels, 'job')), /:\d+$/.test(instance) ? equals('instance', instance) : withAnyDefaultPort]
+}

@@ -1,0 +1,44 @@
+// Repeats the tasks of a trial, and remembers which of them have failed.
+import { backOffMs } from '../base/back-off.ts'
+import type { Cancellation } from '../base/cancel.ts'
+import { messageOf } from '../base/errors.ts'
+import type { Rng } from '../base/rng.ts'
+import type { Clock } from '../ports/clock.ts'
+
+type TaskDependencies = Readonly<{ clock: Clock; random: Pick<Rng, 'next'>; signal: Cancellation }>
+
+const retries = { firstMs: 30_000, maxMs: 3_600_000, quietMs: 0 }
+/** A task that takes long waits this many times as long before it runs again. */
+const restFactor = 4
+const restMsMax = 900_000
+
+export class Tasks {
+  readonly #deps: TaskDependencies
+  readonly #problems = new Map<string, string>()
+
+  constructor(deps: TaskDependencies) {
+    this.#deps = deps
+  }
+
+  /** A failure stays until a later run of its task succeeds. */
+  problems(): string[] {
+    return [...this.#problems.values()]
+  }
+
+  /** Resolves after the first run. @param everyMs Infinity: only until the task succeeds. */
+  async repeat(what: string, everyMs: number, task: () => Promise<unknown>, failures = 0): Promise<void> {
+    const { clock, random, signal } = this.#deps
+    if (signal.aborted) return
+
+    const startMs = clock.monotonicMs()
+    await task().then(
+      () => this.#problems.delete(what),
+      (thrown: unknown) => this.#problems.set(what, `Cannot ${what}: ${messageOf(thrown)}`),
+    )
+
+    const hasFailed = this.#problems.has(what)
+    const restMs = Math.min(restMsMax, restFactor * (clock.monotonicMs() - startMs))
+    const waitMs = Math.max(restMs, hasFailed ? Math.min(everyMs, backOffMs(retries, failures, random)) : everyMs)
+    if (waitMs < Infinity) clock.after(waitMs, () => void this.repeat(what, everyMs, task, hasFailed ? failures + 1 : 0))
+  }
+}
