@@ -8,6 +8,8 @@ import type { Target } from './target.ts'
 /** A longer response is not read to its end. Error pages are shorter. */
 const bodyBytesMax = 256 << 10
 export const probeTimeoutMsMax = 10_000
+/** Lets a target tell these requests from scrapes. */
+export const probeHeader = 'x-promhive-probe'
 
 /** Never rejects. */
 export async function probeTarget(target: Target, job: JobDependencies, deps: ScrapeDependencies, signal: Cancellation): Promise<boolean> {
@@ -15,7 +17,7 @@ export async function probeTarget(target: Target, job: JobDependencies, deps: Sc
     const { status } = await job.client.request({
       method: 'GET',
       url: target.url,
-      headers: requestHeaders(job.options, target, deps),
+      headers: { ...requestHeaders(job.options, target, deps), [probeHeader]: '1' },
       timeoutMs: Math.min(target.timeoutMs, probeTimeoutMsMax),
       bodyBytesMax,
       compression: job.options.enableCompression,

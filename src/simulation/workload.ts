@@ -1,5 +1,6 @@
 // The surroundings of a simulated hive: hosts that are scraped, clients that write and read, and a pager. They record what they see.
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
+import { probeHeader } from '../scrape/probe.ts'
 import { Cancel } from '../base/cancel.ts'
 import type { Rng } from '../base/rng.ts'
 import { labelValue } from '../model/labels.ts'
@@ -63,7 +64,7 @@ export class Workload {
     this.#world = world
     this.#rng = rng
     this.#outages = outages
-    for (const host of hosts) world.network.serve(host, ({ from }) => this.#scraped(host, from))
+    for (const host of hosts) world.network.serve(host, ({ from, headers }) => this.#scraped(host, from, probeHeader in headers))
     const found = utf8Bytes(JSON.stringify([{ targets: registered.map((host) => `${host}:80`) }]))
     world.network.serve(registry, async ({ from }) => {
       while (world.unregistered.has(from)) await world.clock.sleep(1_000)
@@ -96,9 +97,9 @@ export class Workload {
     this.broken.push({ promise, atMs: this.#world.clock.monotonicMs() })
   }
 
-  #scraped(host: string, by: string): { status: number; headers?: Record<string, string>; body?: Uint8Array } {
+  #scraped(host: string, by: string, isProbe: boolean): { status: number; headers?: Record<string, string>; body?: Uint8Array } {
     const atMs = this.#world.clock.monotonicMs()
-    this.scrapes.get(host)!.push({ atMs, by })
+    if (!isProbe) this.scrapes.get(host)!.push({ atMs, by })
     if (this.isDown(host, atMs)) return { status: 503 }
     // The value of the sample is the time of the scrape
     return { status: 200, headers: { 'content-type': 'text/plain' }, body: utf8Bytes(`mark ${Math.round(this.#world.clock.nowMs())}\n`) }
