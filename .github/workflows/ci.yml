@@ -27,11 +27,12 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
       - name: Prepare the container
-        run: |
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          apt-get update -qq
-          apt-get install -y -qq --no-install-recommends python3-pip
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
 
   containers:

@@ -34,6 +34,8 @@ export type MembershipOptions = Readonly<{
   headBytes?: number
   /** Moves existing samples in the data directory aside, so that the node can join an existing hive; null if there are none. */
   setDataAside: (() => Promise<void>) | null
+  /** False if the hive is known to exist, so that empty NATS servers must not lead to a new one. Default: true. */
+  mayFound?: boolean
   /** The number of shards and of replicas per shard. Both apply only if this node founds the hive. */
   shards: number
   copies: number
@@ -78,7 +80,7 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
     )
   // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts then searches for the hive.
   if (found === null && known !== null && localTable.table !== null) return { number: known.number, localTable, wasDrained }
-  if (found === null && (await isAnybodyHere(deps))) {
+  if (found === null && (options.mayFound === false || (await isAnybodyHere(deps)))) {
     deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until a member gives it back')
     found = await untilAvailable(
       deps,

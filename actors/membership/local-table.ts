@@ -49,7 +49,7 @@ export class LocalTable {
     this.#deps = deps
     this.#isKept = isMember
     this.#answeredMs = deps.clock.monotonicMs()
-    this.#table = isMember ? readFile(deps) : null
+    this.#table = isMember ? readSavedTable(deps) : null
   }
 
   /** Saves the table to disk now and after every change. Called once this node is a member. */
@@ -233,7 +233,7 @@ function withoutRoles(table: ClusterTable): string {
   return JSON.stringify({ ...table, revision: 0, work: [], rows })
 }
 
-function readFile({ disk, path, logger }: LocalTableDependencies): ClusterTable | null {
+export function readSavedTable({ disk, path, logger }: Pick<LocalTableDependencies, 'disk' | 'path' | 'logger'>): ClusterTable | null {
   try {
     const file = readState(disk, path, format)
     if (typeof file === 'string') throw new Error(file)

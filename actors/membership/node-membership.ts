@@ -354,6 +354,11 @@ export class NodeMembership implements Membership {
     return this.#localTable.change(step, changeDeadlineMs)
   }
 
+  /** Records the next generation of managed NATS servers. @param step returns null if no change is necessary. */
+  changeServers(step: (table: ClusterTable) => Pick<ClusterTable, 'nats'> | null): Promise<void> {
+    return this.#localTable.change(step, heartbeatEveryMs)
+  }
+
   reshard(shards: number): Promise<void> {
     return this.#localTable.change((table) => withWantedShards(table, shards), changeDeadlineMs)
   }

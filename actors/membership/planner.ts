@@ -4,6 +4,7 @@ import { PromhiveError } from '../../src/base/errors.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
 import type { ClusterNode, ClusterTable } from '../../protocols/bus/cluster-table.ts'
+import { runsNats } from '../../protocols/bus/nats-generation.ts'
 import { assertPlan } from '../../protocols/bus/table-invariants.ts'
 import type { MembershipDependencies } from './joining.ts'
 import type { LocalTable } from './local-table.ts'
@@ -79,7 +80,7 @@ export class Planner {
     assertPlan(table, rows)
     const work = planWork(table, (node) => isFitForWork(membership, node), weights(), { pinned: pinned() })
     const isEmpty = ({ number, state }: ClusterNode): boolean =>
-      state === 'draining' && !isEstablished({ ...table, rows, work }, number) && !isNeeded(number)
+      state === 'draining' && !isEstablished({ ...table, rows, work }, number) && !isNeeded(number) && !runsNats(table.nats, number)
     if (rows === table.rows && work === table.work && !table.nodes.some(isEmpty)) return null
     return { rows, work, nodes: table.nodes.map((node) => (isEmpty(node) ? { ...node, state: 'left' } : node)) }
   }

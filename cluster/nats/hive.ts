@@ -82,7 +82,7 @@ async function openStreams(link: NatsLink, names: HiveNames, counts: NatsCounts)
       new ServerHealth({
         streams: () => [names.tableStream, ...Array.from({ length: shards() }, (_, shard) => names.logStream(shard))],
         info: (stream) => streams.info(stream),
-        addresses: () => link.connection?.info?.connect_urls ?? [],
+        addresses: () => link.options.managed?.current().addresses ?? link.connection?.info?.connect_urls ?? [],
         clock: link.options.clock,
         logger: link.options.logger,
       }),

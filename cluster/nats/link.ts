@@ -4,7 +4,7 @@ import { Semaphore } from '../../src/base/semaphore.ts'
 import { defaultTlsOptions } from '../../src/model/http-options.ts'
 import { CredentialFiles } from '../../src/ports/node/net/files.ts'
 import { TlsSource } from '../../src/ports/node/net/tls.ts'
-import type { NatsOptions } from './options.ts'
+import type { ManagedServers, NatsOptions } from './options.ts'
 import {
   AuthorizationError,
   NoRespondersError,
@@ -78,7 +78,9 @@ export class NatsLink {
     try {
       await link.#connect()
     } catch (thrown) {
-      if (!options.patient || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
+      // A managed server lacks JetStream only while its disk is full
+      const mayPass = thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || options.managed !== undefined)
+      if (!options.patient || !mayPass) throw thrown
       options.logger.warn({ why: thrown.message }, 'NATS cannot be reached yet')
       void link.#connectLater()
     }
@@ -189,7 +191,9 @@ export class NatsLink {
   }
 
   async #connect(): Promise<void> {
-    const { options } = this
+    const options = this.#currentOptions
+    const { managed } = options
+    const generationId = managed?.current().id ?? ''
     const auth = authenticator(options.credentials)
     const { ca: caFile = '', cert: certFile = '', key: keyFile = '' } = options.tls ?? {}
     const tls = new TlsSource({ ...defaultTlsOptions, caFile, certFile, keyFile }, new CredentialFiles())
@@ -208,6 +212,7 @@ export class NatsLink {
       ...(auth === null ? {} : { authenticator: auth }),
       ...(options.tls === null ? {} : { tls: {} }),
       tlsSettings: () => tls.current().options,
+      ...(managed !== undefined && managedConnection(managed)),
     }
     let connection: NatsConnection
     try {
@@ -229,6 +234,12 @@ export class NatsLink {
     this.#responses = new StoreResponses(connection, this.subscribe.bind(this), hiveNames(options.hive).inbox, options.clock)
     this.#setConnected(true)
     void this.#watch(connection)
+    if (managed !== undefined) followServers(connection, managed, generationId)
+  }
+
+  get #currentOptions(): NatsOptions {
+    const { managed, servers } = this.options
+    return { ...this.options, servers: managed?.current().addresses ?? servers }
   }
 
   async #connectLater(): Promise<void> {
@@ -262,7 +273,7 @@ export class NatsLink {
 
   /** Logs each reason once, because attempts are repeated twice a second. */
   #logReconnectFailure(error: Error): void {
-    const why = connectionProblem(error, this.options).message
+    const why = connectionProblem(error, this.#currentOptions).message
     if (this.#closed || this.#reconnectFailures.has(why) || this.#reconnectFailures.size >= reconnectFailuresMax) return
     this.#reconnectFailures.add(why)
     this.options.logger.warn({ why }, 'Cannot reconnect to NATS')
@@ -297,6 +308,27 @@ export class NatsLink {
     if (!connected) this.#responses?.lost()
     for (const task of this.#connectionListeners) task(connected)
   }
+}
+
+function managedConnection(managed: ManagedServers) {
+  const tlsSettings = () => new TlsSource(managed.current().tls, new CredentialFiles()).current().options
+  return { tls: {}, tlsSettings, isTlsFirst: true, noRandomize: true, ignoreClusterUpdates: true }
+}
+
+/** Moves a connection to each new generation of servers. @param firstId the generation with which the connection was begun. */
+function followServers(connection: NatsConnection, managed: ManagedServers, firstId: string): void {
+  let connectedId = firstId
+  const follow = (): void => {
+    const { id, addresses } = managed.current()
+    if (connection.isClosed()) return
+
+    connection.setServers([...addresses])
+    if (id !== connectedId) void connection.reconnect()
+    connectedId = id
+  }
+
+  managed.onChange(follow)
+  follow()
 }
 
 /** Whether an error only means that no server has responded, so that the request may be retried. */

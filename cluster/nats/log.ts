@@ -72,6 +72,7 @@ class NatsLog implements SharedLog {
     if (record.length > bytesMax) return refuse({ kind: 'tooBig', bytesMax })
     if (this.#closed) return refuse({ kind: 'unavailable', why: 'the log is closed' })
     if (!this.#link.connected) return refuse({ kind: 'unavailable', why: 'there is no connection to NATS' })
+    if (this.#link.options.managed?.isRetiring() === true) return refuse({ kind: 'unavailable', why: 'NATS is moving to other nodes' })
     const work = this.#append(shard, encodeRecord(record, id.publisher, id.sequence)).then((outcome) => this.#counts.count(outcome))
     this.#underWay.add(work)
     return work.finally(() => this.#underWay.delete(work))

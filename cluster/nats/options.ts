@@ -1,11 +1,24 @@
 // Options of the connection to the NATS servers of a hive.
 import type { Logger } from '../../src/base/logger.ts'
+import type { TlsOptions } from '../../src/model/http-options.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { NatsCredentials } from './credentials.ts'
+
+/** Servers that the hive runs itself (managed/). They can be replaced while a node runs. */
+export interface ManagedServers {
+  /** `id` is that of their generation, and the preferred address is the first. */
+  current(): Readonly<{ id: string; addresses: readonly string[]; tls: TlsOptions }>
+  /** Whether the servers are about to be replaced, so that their logs must not grow. */
+  isRetiring(): boolean
+  /** Sets the function that is called when the result of `current` may have changed. */
+  onChange(handler: () => void): void
+}
 
 export type NatsOptions = Readonly<{
   /** `host:port`, see `parseNatsAddresses`. */
   servers: readonly string[]
+  /** Takes the place of `servers` and `tls`. */
+  managed?: ManagedServers | undefined
   /** Name of the hive: several hives may share the same servers. */
   hive: string
   credentials: NatsCredentials

@@ -7,12 +7,14 @@ import { describe } from './credentials.ts'
 import { ClientCertificateError } from './transport.ts'
 
 /** UNAVAILABLE if trying again may succeed, CONFIG_INVALID if the configuration must be changed. */
-export function connectionProblem(thrown: unknown, { servers, credentials, tls }: NatsOptions): PromhiveError {
+export function connectionProblem(thrown: unknown, { servers, credentials, tls, managed }: NatsOptions): PromhiveError {
   const problem = (code: 'UNAVAILABLE' | 'CONFIG_INVALID', why: string): PromhiveError =>
     new PromhiveError(code, `cannot connect to NATS at ${servers.join(', ')}: ${why}`, { servers }, thrown)
   const cause = (thrown instanceof Error ? thrown.cause : undefined) ?? thrown
   const code = String((cause as { code?: unknown } | undefined)?.code ?? '')
   const message = messageOf(thrown)
+  // The advice below does not apply to the hive's own servers, which refuse a node only while they are of another generation
+  if (managed !== undefined) return problem('UNAVAILABLE', message.trim())
   // Not CONFIG_INVALID, so that a member whose certificate has expired still starts, and connects when the file is renewed.
   if (thrown instanceof ClientCertificateError)
     return problem(

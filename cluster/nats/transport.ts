@@ -27,7 +27,7 @@ export class ClientCertificateError extends Error {
 /** How long to wait for a greeting before trying whether the server expects TLS first. */
 const greetingMs = 500
 
-type Options = ConnectionOptions & Readonly<{ servers: string[]; timeout: number; tlsSettings: () => TlsConnect }>
+type Options = ConnectionOptions & Readonly<{ servers: string[]; timeout: number; tlsSettings: () => TlsConnect; isTlsFirst?: boolean }>
 /** The client passes its options to every transport, also those that it does not know. */
 type TransportOptions = Options & Readonly<{ onAttemptFailed: (error: Error) => void }>
 type Server = Readonly<{ hostname: string; port: number; tlsName: string; gossiped?: boolean }>
@@ -88,6 +88,7 @@ class Transport extends NodeTransport {
     const open = (): Promise<Socket> => openSocket({ host: hostname, port }, 2 * this.options.timeout, this.#abandoned.signal)
     const plain = await open()
     if (!this.options.tls) return plain
+    if (this.options.isTlsFirst === true) return this.#secure(plain)
     const greeted = new Promise<boolean>((resolve) => {
       plain.once('readable', () => resolve(plain.readableLength > 0)).once('close', () => resolve(false))
     })

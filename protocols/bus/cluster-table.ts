@@ -10,6 +10,7 @@ import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { count, list, object, text, textOf, withDefault, type Shape } from '../../src/base/shape.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
+import { generationShape, type Generation } from './nats-generation.ts'
 import { modulusOf } from './shard-numbers.ts'
 
 /** The format of a hive in which a shard's log has been replaced. A hive of release 0.1 has format 1 until then. */
@@ -91,6 +92,8 @@ export type ClusterTable = Readonly<{
   /** The number of shards that the hive was founded with, and the number that it should have. Missing until these first differ. */
   split?: Readonly<{ from: number; to: number }> | undefined
   work: readonly NodeId[]
+  /** The NATS servers, if the hive manages them. Releases that lack this field cannot connect to such a hive. */
+  nats?: Generation | undefined
 }>
 
 const state = textOf((value) => ['member', 'draining', 'left'].includes(value), 'member, draining or left') as Shape<NodeState>
@@ -135,6 +138,7 @@ const table = object({
   rows: list(row),
   split: withDefault<ClusterTable['split']>(object({ from: count, to: count }), undefined),
   work: list(count),
+  nats: withDefault<Generation | undefined>(generationShape, undefined),
 })
 
 export function encodeTable(value: ClusterTable): Uint8Array {

@@ -46,6 +46,8 @@ export type NatsServerStatus = Readonly<{ name: string; state: 'current' | 'behi
 export type MachineLoss = Readonly<{ survives: 'yes' | 'degraded' | 'no' | 'unknown'; text: string }>
 export type ClusterStatus = Readonly<{
   hive: string
+  /** The nodes that run NATS, if the hive manages it. */
+  managedNats?: Readonly<{ generation: number; nodes: readonly string[] }>
   /** The node that answers. */
   node: string
   revision: number

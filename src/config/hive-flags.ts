@@ -1,20 +1,36 @@
-// Flags of `promhive serve` for members of a hive. Only the first one is required.
+// Flags of `promhive serve` for members of a hive. A member needs either --cluster.secret-file or --cluster.nats.
 import { bool, int, onlyIn, size, text } from './flag-table.ts'
 
 export const hiveFlagTable = onlyIn('server', {
+  'cluster.secret-file': text(
+    { initial: '', placeholder: '<file>' },
+    'File with the secret of a hive that runs NATS itself. All its nodes have the same one, which encrypts and authenticates their traffic.',
+  ),
+  'cluster.init': bool(
+    'false',
+    'Found a hive, unless the data directory belongs to one or a member at --cluster.join responds. Writes --cluster.secret-file if it is missing.',
+  ),
+  'cluster.join': text(
+    { initial: '', placeholder: '<hosts>' },
+    'Join the hive of this member, as HOST or HOST:PORT, unless the data directory belongs to a hive. Several are separated by commas.',
+  ),
+  'cluster.listen-address': text(':7090', 'With --cluster.secret-file: address for requests of other nodes. NATS uses the next two ports.'),
   'cluster.nats': text(
     { initial: '', placeholder: '<URLs>' },
     'NATS servers with JetStream, such as nats://host:4222 or tls://user:password@host, separated by commas. With this flag, the node becomes a member of the hive on these servers.',
   ),
   'cluster.hive': text('promhive', 'Name of the hive. Needed only if several hives share the NATS servers.'),
-  'cluster.name': text({ initial: '', placeholder: '<name>' }, 'Name of this node in the hive. Default: the host’s name and the port.'),
+  'cluster.name': text(
+    { initial: '', placeholder: '<name>' },
+    'Name of this node in the hive. Default: the host’s name and the port, unless that is 7090.',
+  ),
   'cluster.zone': text(
     '',
     'Zone of this node. Replicas of a shard are placed in different zones. Default: $PROMHIVE_POD_ZONE, or the zone of the Kubernetes node $PROMHIVE_KUBERNETES_NODE.',
   ),
   'cluster.address': text(
     { initial: '', placeholder: '<URL>' },
-    'URL under which other nodes reach this one. Default: the address that NATS sees, with the port of --web.listen-address.',
+    'URL under which other nodes reach this one. Default: the address that NATS sees, with the port of --web.listen-address. With --cluster.secret-file, HOST or HOST:PORT; default: the address that other nodes see.',
   ),
   'cluster.stateful-set': text(
     { initial: '', placeholder: '<name>' },
@@ -22,11 +38,11 @@ export const hiveFlagTable = onlyIn('server', {
   ),
   'cluster.replicas': int(
     { initial: '2', alias: 'cluster.copies' },
-    'Number of replicas of every shard, 1 to 3. Used only by the node that founds a hive.',
+    'Number of replicas of every shard, 1 to 3. Used only by the node that founds a hive. With --cluster.init, the default is 3.',
   ),
   'cluster.shards': int(
     '16',
-    'Number of shards, a power of two up to 256. Used only by a node that founds a hive with an empty data directory.',
+    'Number of shards, a power of two up to 256. Used only by a node that founds a hive with an empty data directory. With --cluster.init, the default is 1.',
   ),
   'cluster.auto-split': bool(
     'true',

@@ -199,9 +199,9 @@ it('only the composition root names adapters', () => {
 })
 
 it('a node that is alone does not load NATS', () => {
-  const hive = ['cluster/nats', 'src/server/hive/join.ts', 'src/server/hive/open.ts']
+  const hive = ['cluster/nats', 'src/server/hive/join.ts', 'src/server/hive/open.ts', 'src/server/hive/managed']
   const broken = sourceFiles().flatMap(({ path, text }) =>
-    ['cluster/nats', 'src/server/hive', 'test'].some((folder) => within(path, folder))
+    ['cluster/nats', 'src/server/hive', 'src/cli/hive', 'src/cli/join', 'src/cli/package', 'test'].some((folder) => within(path, folder))
       ? []
       : Array.from(text.matchAll(/^(?:import|export) (?!type\b)[^;'(]*'(\.[^']+)'/gm), ([, to]) => posix.join(posix.dirname(path), to!))
           .filter((to) => hive.some((folder) => within(to, folder)))

@@ -15,6 +15,8 @@ export interface ClusterBackend {
   copies(): Promise<readonly ReplicaStatus[]>
   /** Moves all data and work of these nodes to others. If one of them cannot be drained, none is. */
   drain(nodes: readonly string[]): Promise<void>
+  /** Drains nodes that are gone for good, even if NATS has lost its quorum with them. Missing unless the hive manages NATS. */
+  drainDead?(nodes: readonly string[]): Promise<void>
   /** Uses a node again that is drained or being drained. */
   restore(node: string): Promise<void>
   /** Distributes the work as evenly as possible over the nodes. */
@@ -22,6 +24,9 @@ export interface ClusterBackend {
   /** Splits the shards until there are this many. Throws BAD_REQUEST if that is impossible. */
   reshard(shards: number): Promise<void>
 }
+
+/** A missing name is reported like an unknown one. */
+const nodesIn = (form: Form): readonly string[] => (form.all('node').length > 0 ? form.all('node') : [''])
 
 export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBackend): Route[] {
   const order = (path: string, give: (form: Form) => Promise<void>): Route => ({
@@ -46,7 +51,12 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
       needsReady: false,
       handler: () => success(cluster.status()),
     },
-    order('drain', (form) => cluster.drain(form.all('node').length > 0 ? form.all('node') : [''])),
+    order('drain', (form) => cluster.drain(nodesIn(form))),
+    order('drain-dead', async (form) => {
+      if (cluster.drainDead === undefined)
+        throw new PromhiveError('BAD_REQUEST', 'cannot use --dead: this hive has external NATS servers. Repair these, and drain without it')
+      await cluster.drainDead(nodesIn(form))
+    }),
     order('restore', (form) => cluster.restore(form.first('node'))),
     order('rebalance', () => cluster.rebalance()),
     order('reshard', (form) => cluster.reshard(Number(form.first('shards')))),

@@ -10,6 +10,8 @@ type Manifest = Readonly<{
   files?: string[]
   dependencies?: object
   inlinedDependencies?: object
+  peerDependencies?: object
+  peerDependenciesMeta?: Readonly<Record<string, Readonly<{ optional?: boolean }>>>
 }>
 
 export const manifestOf = (directory: string): Manifest => JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest
@@ -22,9 +24,10 @@ export const bundledLicences = (root: string): string => bundledPackages(root).m
 function bundledPackages(root: string): string[] {
   const found = new Set([root])
   for (const directory of found) {
-    const { dependencies, inlinedDependencies } = manifestOf(directory)
+    const { dependencies, inlinedDependencies, peerDependencies = {}, peerDependenciesMeta } = manifestOf(directory)
+    const peers = Object.keys(peerDependencies).filter((name) => peerDependenciesMeta?.[name]?.optional !== true)
     const { resolve } = createRequire(join(directory, 'package.json'))
-    for (const name of Object.keys((directory === root ? inlinedDependencies : dependencies) ?? {})) {
+    for (const name of Object.keys((directory === root ? inlinedDependencies : dependencies) ?? {}).concat(peers)) {
       const parent = resolve.paths(`${name}/`)!.find((path) => existsSync(join(path, name)))
       if (parent !== undefined) found.add(join(parent, name))
     }

@@ -1,6 +1,6 @@
 // Scenarios with faults between an alert and the people who are notified.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { onPath } from '../hive/nats-server.ts'
+import { onPath } from '../hive/on-path.ts'
 import { hasSilence, silenceHost } from './alertmanager-api.ts'
 import { whole } from './node-scenarios.ts'
 import { until } from './catch-up.ts'

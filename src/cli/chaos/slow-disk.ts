@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Child } from '../hive/children.ts'
-import { onPath } from '../hive/nats-server.ts'
+import { onPath } from '../hive/on-path.ts'
 import type { Program } from './program.ts'
 
 const scopeFile = '/proc/sys/kernel/yama/ptrace_scope'

@@ -1,14 +1,16 @@
 // `npm run hive`: starts a hive of three nodes on this machine. Flags behind `--` are passed to every node.
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { allAddresses, defaultPeerPort } from '../../../cluster/nats/managed/node-ports.ts'
+import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
 import { isFree } from '../free-port.ts'
 import { Child } from './children.ts'
-import { startNatsServer } from './nats-server.ts'
 
 const nodes = 3
 const firstPort = 9090
+const peerPortStep = 10
 const directory = 'data/hive'
 const launcher = fileURLToPath(new URL('../promhive.js', import.meta.url))
 
@@ -30,20 +32,12 @@ const asked = new Promise<string>((resolve) => {
 
 async function main(flags: readonly string[]): Promise<number> {
   mkdirSync(directory, { recursive: true })
-  const given = flags.find((flag) => flag.startsWith('--cluster.nats='))
-  let url = given?.slice('--cluster.nats='.length)
-  if (url === undefined) {
-    const nats = await startNatsServer(join(directory, 'nats'))
-    children.push(nats.child)
-    url = nats.url
-    console.log(`nats-server  ${url}  ${nats.child.log}`)
-  }
+  const hiveFlags = flags.some((flag) => /^--cluster\.nats(=|$)/.test(flag)) ? [] : await managedNatsFlags()
   const ports: number[] = []
   for (let number = 0; number < nodes; number++) ports.push(await freePort((ports.at(-1) ?? firstPort - 1) + 1))
   const configured = flags.some((flag) => flag.startsWith('--config.file'))
   const config = join(directory, 'prometheus.yml')
   if (!configured) writeFileSync(config, configuration(ports))
-  const members: Child[] = []
   for (const [i, port] of ports.entries()) {
     const name = `node-${i + 1}`
     const home = join(directory, name)
@@ -58,15 +52,15 @@ async function main(flags: readonly string[]): Promise<number> {
         `--storage.tsdb.path=${home}`,
         `--web.listen-address=127.0.0.1:${port}`,
         ...(configured ? [] : [`--config.file=${config}`]),
-        ...(given === undefined ? [`--cluster.nats=${url}`] : []),
+        ...(hiveFlags[i] ?? []),
         ...flags,
       ],
       join(home, 'node.log'),
     )
     children.push(node)
-    members.push(node)
     await Promise.race([ready(port), node.ended, asked])
-    if (node.running) console.log(`${name}       http://localhost:${port}  ${node.log}`)
+    if (!node.running) break
+    console.log(`${name}       http://localhost:${port}  ${node.log}`)
   }
   console.log('Ctrl-C ends all of them.')
   const why = await Promise.race([
@@ -74,10 +68,30 @@ async function main(flags: readonly string[]): Promise<number> {
     ...children.map(async (child) => `${child.name} ${await child.ended}; it said in ${child.log}:\n${tail(child)}`),
   ])
   if (why !== '') console.error(why)
-  // Nodes still write to NATS while they end.
-  await Promise.all(members.map((node) => node.end()))
-  for (const child of children) await child.end()
+  await Promise.all(children.map((node) => node.end()))
   return why === '' ? 0 : 1
+}
+
+/** The flags of each node, with which the first one founds a hive and the others join it. */
+async function managedNatsFlags(): Promise<string[][]> {
+  const separateStore = join(directory, 'nats')
+  if (existsSync(separateStore))
+    throw new Error(`${directory} has a hive with a separate NATS server. Delete the directory, or continue with it:
+  nats-server -js -sd ${separateStore} -a 127.0.0.1 &
+  npm run hive -- --cluster.nats=nats://127.0.0.1:4222`)
+  await findNatsServer()
+
+  const addresses: string[] = []
+  for (let port = defaultPeerPort; addresses.length < nodes; port += peerPortStep) {
+    const areFree = await Promise.all(allAddresses({ host: '127.0.0.1', port }).map((address) => isFree(address.port)))
+    if (!areFree.includes(false)) addresses.push(`127.0.0.1:${port}`)
+  }
+
+  return addresses.map((address, i) => [
+    `--cluster.secret-file=${join(directory, 'secret')}`,
+    `--cluster.listen-address=${address}`,
+    i === 0 ? '--cluster.init' : `--cluster.join=${addresses[0]}`,
+  ])
 }
 
 /** The nodes scrape each other, and evaluate the example rules. */

@@ -22,7 +22,7 @@ import type { HiveNode } from '../../server/hive/open.ts'
 import type { OpeningStorage } from '../../server/storage/node-storage.ts'
 import type { Loaded } from '../../server/prometheus/configuration.ts'
 import type { Server as PrometheusServer } from '../../server/prometheus/server.ts'
-import { actedOnFlags, checkIsAlone, checkPartsRun, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
+import { actedOnFlags, checkHiveMode, checkPartsRun, isInHive, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
 import { storageWorker } from '../../server/storage/storage-worker.ts'
 import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
@@ -85,7 +85,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
   try {
     settings = settingsOf(parsed)
     checkPartsRun(settings)
-    checkIsAlone(settings)
+    checkHiveMode(settings)
     logger.info({ version: buildInfo.version, node: process.version, config: settings.configFile }, 'Starting Promhive')
     warnOfTemporaryStorage(settings.dataDirectory, logger)
     const hasFallback = settings.flags['config.fallback-path'] !== ''
@@ -113,7 +113,7 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
       storageLogger,
       member === null ? undefined : { part: member.storage, shards: member.storage.firstShards },
     )
-  if (settings.flags['cluster.nats'] !== '') {
+  if (isInHive(settings.flags)) {
     const { openHiveNode } = await import('../../server/hive/open.ts')
     try {
       member = await openHiveNode(settings, loaded, () => open(null).storage, logger.child({ component: 'hive' }))

@@ -17,7 +17,15 @@ import { defaultUrl } from '../init/local-service.ts'
 
 const askAgainMs = 1_000
 
-type Options = Readonly<{ url: string; httpConfigFile: string; json?: boolean; wait?: boolean; for?: string; acceptLosses?: boolean }>
+type Options = Readonly<{
+  url: string
+  httpConfigFile: string
+  json?: boolean
+  wait?: boolean
+  dead?: boolean
+  for?: string
+  acceptLosses?: boolean
+}>
 
 export function clusterCommands(io: ToolIo, ended: (code: number) => void): Command {
   const program = new Command('promhive cluster')
@@ -56,8 +64,10 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
   const drain: Command = verb(
     'drain <node...>',
     'Moves all data and work of nodes to others, so that they can be switched off.',
-    (hive, _, { wait }) => hive.drain(drain.args, wait !== false),
-  ).option(...noWait)
+    (hive, _, { wait, dead }) => (dead === true ? hive.drainDead(drain.args, wait !== false) : hive.drain(drain.args, wait !== false)),
+  )
+    .option('--dead', 'the nodes are gone for good: if NATS has lost its quorum with them, start it anew on the others')
+    .option(...noWait)
   verb('restore <node>', 'Uses a drained node again.', (hive, node, { wait }) => hive.order('restore', node, wait !== false)).option(
     ...noWait,
   )
@@ -142,6 +152,14 @@ class Hive {
       const node = findNode(status.nodes, name)
       if (node === undefined || node.state === 'member') status = await this.#give('drain', [['node', name]])
     }
+    return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
+  }
+
+  async drainDead(names: readonly string[], wait: boolean): Promise<ExitCode> {
+    const parameters = names.map((name): [string, string] => ['node', name])
+    const status = await this.#give('drain-dead', parameters)
+
+    this.#io.print(`Gave up ${names.join(', ')}. Samples that no other node has, such as spooled ones, are lost with these machines.`)
     return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
   }
 
@@ -266,6 +284,7 @@ export function printStatus(status: ClusterStatus): string[] {
     ),
     '',
     `hive ${status.hive}, ${status.shards.length} shards with ${status.copies} copies each: ${status.settled ? settledText : status.underWay.join(', ')}`,
+    ...(status.managedNats === undefined ? [] : [`NATS runs on ${status.managedNats.nodes.join(', ')}`]),
     ...(status.machineLoss === undefined ? [] : [status.machineLoss.text]),
     ...(members < status.copies ? [`There can be only ${members} of the ${status.copies} copies: the hive needs more nodes`] : []),
     ...status.nodes.flatMap(({ name, state, alive, disk }) =>

@@ -43,13 +43,7 @@ export function clusterBackend(
   replicas: ClusterBackend['copies'],
   sources?: StatusSources,
 ): ClusterBackend {
-  const find = (asked: string): ClusterNode => {
-    const { nodes } = membership.table
-    const found = findNode(nodes, asked)
-    if (found !== undefined) return found
-    const names = [...new Set(nodes.map(({ name }) => name))].join(', ')
-    throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, { node: asked })
-  }
+  const find = (asked: string): ClusterNode => nodeNamed(membership.table.nodes, asked)
   return {
     status() {
       const status = clusterStatus(hive, membership, sources?.unsettled() ?? [])
@@ -76,6 +70,15 @@ export function clusterBackend(
     rebalance: () => membership.rebalance(),
     reshard: (shards) => membership.reshard(shards),
   }
+}
+
+/** Like `findNode`, but throws NOT_FOUND. */
+export function nodeNamed<Node extends Pick<ClusterNode, 'name' | 'number' | 'state'>>(nodes: readonly Node[], asked: string): Node {
+  const found = findNode(nodes, asked)
+  if (found !== undefined) return found
+
+  const names = [...new Set(nodes.map(({ name }) => name))].join(', ')
+  throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, { node: asked })
 }
 
 function clusterStatus(

@@ -1,5 +1,5 @@
 // Makes a node a member of a hive: connects to the NATS servers and registers the node in the hive's table.
-// Only loaded if --cluster.nats is set.
+// Only loaded for a node of a hive.
 import { hostname } from 'node:os'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -21,12 +21,15 @@ import { isSealed } from '../../replication/replicas/sealed-blocks.ts'
 import { readIdentity } from '../../../actors/membership/identity.ts'
 import { NodeMembership } from '../../../actors/membership/node-membership.ts'
 import { clusterMetrics } from './cluster-backend.ts'
+import type { ManagedNode } from './managed/managed-node.ts'
 import { checkIsOnly, announcePresence } from '../../../actors/membership/one-process.ts'
 
 export type JoinOptions = Readonly<{
   flags: ServeFlags
   dataDirectory: string
   routePrefix: string
+  /** Null with --cluster.nats. */
+  managed: ManagedNode | null
   /** See MembershipOptions. */
   zone: string | null
   /** Returns the SHA-256 of this node's current certificate; null for plain HTTP. */
@@ -59,20 +62,21 @@ export interface Hive {
 
 /** @throws PromhiveError with what is in the way: flags, servers, another hive's data directory. */
 export async function joinHive(options: JoinOptions, deps: JoinDependencies): Promise<Hive> {
-  const { flags, dataDirectory } = options
-  checkFlags(flags)
+  const { flags, dataDirectory, managed } = options
   const { clock, random, disk, logger } = deps
   const directory = `${dataDirectory}/promhive`
-  const { servers, tls, credentials } = parseNatsAddresses(flags['cluster.nats'])
+  const { servers, tls, credentials } = parseNatsAddresses(managed?.servers.current().addresses.join() ?? flags['cluster.nats'])
   const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9090'
   // not refused, because a hive of one node works that way
-  if (Number(port) === 0 && flags['cluster.address'] === '')
+  if (Number(port) === 0 && flags['cluster.address'] === '' && managed === null)
     logger.warn({}, 'Other nodes cannot reach this one, because --web.listen-address has port 0: give it a fixed port')
-  const name = flags['cluster.name'] || `${hostname()}:${port}`
+  const name = managed?.name ?? (flags['cluster.name'] || `${hostname()}:${port}`)
+  const layout = managed?.layout ?? { shards: flags['cluster.shards'], copies: flags['cluster.replicas'] }
   const [ca, cert, key] = [flags['cluster.nats-ca'], flags['cluster.nats-cert'], flags['cluster.nats-key']]
   const nats = await openNatsHive(
     {
       servers,
+      managed: managed?.servers,
       hive: flags['cluster.hive'],
       credentials: flags['cluster.nats-credentials'] === '' ? credentials : credentialsOfFile(flags['cluster.nats-credentials']),
       tls: tls || ca !== '' || cert !== '' ? { ...(ca !== '' && { ca }), ...(cert !== '' && { cert }), ...(key !== '' && { key }) } : null,
@@ -80,7 +84,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       streamBytesMax: flags['cluster.nats-log-size'] || null,
       name,
       // a member can start with its stored state while NATS is unavailable
-      patient: disk.exists(`${directory}/member.json`),
+      patient: managed !== null || disk.exists(`${directory}/member.json`),
       clock,
       logger,
     },
@@ -100,8 +104,9 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         reachedBy: () => ({ address: addressOf(options, port, nats), certificate: options.certificate?.() ?? '' }),
         headBytes: options.headBytes,
         setDataAside: options.setDataAside,
-        shards: options.shards ?? flags['cluster.shards'],
-        copies: flags['cluster.replicas'],
+        mayFound: managed?.mayFound ?? true,
+        shards: options.shards ?? layout.shards,
+        copies: layout.copies,
       },
       { table: nats.table, bus: nats.bus, clock, random, disk, logger },
     )
@@ -136,6 +141,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
             .remove()
             .catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'Cannot remove the streams of the former hive'))
         await nats.close()
+        await managed?.close()
       },
     }
   } catch (thrown) {
@@ -144,19 +150,21 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
   }
 }
 
-function checkFlags(flags: ServeFlags): void {
+export function checkHiveFlags(flags: ServeFlags): void {
   const refuse = (name: keyof ServeFlags, why: string): never => {
     throw new PromhiveError('CONFIG_INVALID', `cannot use --${name}=${redactUrl(String(flags[name]))}: ${why}`)
   }
   const shards = flags['cluster.shards']
   if (shards < 1 || shards > 256 || (shards & (shards - 1)) !== 0) refuse('cluster.shards', 'it must be a power of two up to 256')
   if (flags['cluster.replicas'] < 1 || flags['cluster.replicas'] > 3) refuse('cluster.replicas', 'it must be 1, 2 or 3')
-  if (flags['cluster.address'] !== '' && parseHttpUrl(flags['cluster.address']) === null) refuse('cluster.address', 'it is not a URL')
+  if (flags['cluster.nats'] !== '' && flags['cluster.address'] !== '' && parseHttpUrl(flags['cluster.address']) === null)
+    refuse('cluster.address', 'it is not a URL')
   if ((flags['cluster.nats-cert'] === '') !== (flags['cluster.nats-key'] === ''))
     refuse('cluster.nats-cert', '--cluster.nats-cert and --cluster.nats-key belong together')
 }
 
-function addressOf({ flags, routePrefix, certificate }: JoinOptions, port: string, { link }: NatsHive): string {
+function addressOf({ flags, routePrefix, certificate, managed }: JoinOptions, port: string, { link }: NatsHive): string {
+  if (managed !== null) return managed.address
   if (flags['cluster.address'] !== '') return flags['cluster.address'].replace(/\/+$/, '')
   const listens = splitHostPort(flags['web.listen-address'][0] ?? '').host
   const host = isWildcard(listens) ? (link.clientAddress ?? hostname()) : listens

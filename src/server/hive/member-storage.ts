@@ -359,11 +359,26 @@ export class MemberStorage implements HivePart {
   }
 
   /** Resolves when this node's in-sync replicas have applied all acknowledged records. Throws UNAVAILABLE. */
-  async catchUp(): Promise<void> {
+  catchUp(): Promise<void> {
+    return this.#applyTo(async () => 0)
+  }
+
+  async #applyTo(offsetOf: (shard: ShardId) => Promise<Offset>): Promise<void> {
     const { table, number } = this.#deps.membership
     const shards = table.rows.flatMap(({ ready }, shard) => (ready.includes(number) ? [shard] : []))
-    const about = { shards, total: totalOf(table), offsets: shards.map(() => 0), isLookedUp: true, isLastAttempt: true }
+    const offsets = await Promise.all(shards.map(offsetOf))
+    const about = { shards, total: totalOf(table), offsets, isLookedUp: true, isLastAttempt: true }
     await this.#parts!.responder.respond(operationRequest(operations.lacking, null, about), new Cancel())
+  }
+
+  get isOpen(): boolean {
+    return this.#parts !== null
+  }
+
+  /** Applies the logs to their ends, even if they accept no more records, and writes these records to this node's disk. */
+  async saveRecords(): Promise<void> {
+    await this.#applyTo(async (shard) => (await this.#deps.log.refresh(shard)).end)
+    await this.#records!.received.write()
   }
 
   /** Writes blocks with all of the hive's samples in a window to a directory, for the bucket. See collectWindow. */

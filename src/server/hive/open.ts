@@ -1,5 +1,5 @@
 // Opens a node of a hive: its membership, and the storage functions that differ from those of a single node.
-// Only loaded if --cluster.nats is set.
+// Only loaded for a node of a hive.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { Logger } from '../../base/logger.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
@@ -15,7 +15,12 @@ import type { Loaded } from '../prometheus/configuration.ts'
 import { blockNames } from '../../tsdb/block/directory.ts'
 import { shardsOf } from '../../data-directory/layout.ts'
 import type { Storage } from '../storage/storage.ts'
-import { joinHive, type Hive } from './join.ts'
+import { channels } from '../../../protocols/bus/control.ts'
+import type { ClusterBackend } from '../../api/prometheus/cluster-routes.ts'
+import type { BackendDependencies } from '../prometheus/backend.ts'
+import { clusterBackend } from './cluster-backend.ts'
+import { checkHiveFlags, joinHive, type Hive } from './join.ts'
+import type { ManagedNode } from './managed/managed-node.ts'
 import { MemberStorage } from './member-storage.ts'
 import { podZone } from './pod-zone.ts'
 import { isScaledAway } from './scale-down.ts'
@@ -27,6 +32,10 @@ import { originFile } from '../../../protocols/http/backup-responses.ts'
 export type HiveNode = Readonly<{
   hive: Hive
   storage: MemberStorage
+  /** Null with --cluster.nats. */
+  managed: ManagedNode | null
+  /** The hive's part of the API. @param request asks all nodes. */
+  backend: (request: BackendDependencies['request'], setupWarnings: () => readonly string[]) => ClusterBackend
   /** Resolves when this node knows whether its clock is wrong, or has no other node to compare it with. */
   clockChecked: Promise<void>
   /** If this node's pod was removed by scaling down: resolves when other nodes have all its samples. */
@@ -44,9 +53,13 @@ export async function openHiveNode(
   const deps = { clock: nodeClock(), random: nodeRandom(), disk: nodeDisk(), logger }
   const webConfig = flags['web.config.file']
   const web = webConfig === '' ? null : new WebConfigFile(webConfig, webFiles)
+  checkHiveFlags(flags)
   startOver(deps.disk, dataDirectory)
+  const managed = flags['cluster.nats'] === '' ? await (await import('./managed/managed-node.ts')).ManagedNode.open(settings, deps) : null
   const shards = shardsOf(deps.disk, dataDirectory)
   const isNew = !deps.disk.exists(`${dataDirectory}/promhive/member.json`)
+  // What a failed --cluster.init or --cluster.join has left would mark this member as one with managed NATS
+  if (isNew && managed === null) deps.disk.remove(`${dataDirectory}/cluster/roster.json`)
   // until now, the node had its own log, whose records must be added to the shards
   if (isNew && shards !== null) {
     const alone = await openAlone()
@@ -81,22 +94,41 @@ export async function openHiveNode(
       flags,
       dataDirectory,
       routePrefix,
+      managed,
       zone: flags['cluster.zone'] || (await podZone(kubeconfig, ports)),
-      certificate: web?.current().tls ? () => web.fingerprint() : null,
+      certificate: managed === null && web?.current().tls ? () => web.fingerprint() : null,
       headBytes: settings.memory.headBytes,
       shards,
       setDataAside: hasData ? setDataAside : null,
     },
     deps,
   )
-  const storage = new MemberStorage({ ...deps, ...hive, http, dataDirectory, autoSplit: flags['cluster.auto-split'] })
+  const storage = new MemberStorage({
+    ...deps,
+    ...hive,
+    http: managed?.http ?? http,
+    dataDirectory,
+    autoSplit: flags['cluster.auto-split'],
+  })
   hive.membership.isLogUnresponsive = () => storage.isLogUnresponsive
+  managed?.attach(hive.membership, storage)
   const leave = async (): Promise<void> => {
     if (statefulSet === '' || !(await isScaledAway(statefulSet, flags['cluster.name'], kubeconfig, ports))) return
     logger.info({ statefulSet }, 'The StatefulSet was scaled down: this node gives its samples to others, and ends then')
     await hive.membership.leave()
   }
+  const backend: HiveNode['backend'] = (request, setupWarnings) => {
+    const common = clusterBackend(flags['cluster.hive'], hive.membership, () => request(channels.shardReplicas, null), {
+      recordsSpooled: () => storage.recordsSpooled,
+      unsettled: () => storage.unsettled(),
+      natsFull: () => hive.natsFull(),
+      warnings: () => [...storage.warnings(), ...setupWarnings()],
+      natsHealth: hive.natsHealth,
+      isInPods: process.env['KUBERNETES_SERVICE_HOST'] !== undefined,
+    })
+    return managed?.extend(common) ?? common
+  }
   const { clocks, table } = hive.membership
   const clockChecked = clocks.whenCompared(currentNodes(table).length - 1)
-  return { hive, storage, clockChecked, leave }
+  return { hive, storage, managed, backend, clockChecked, leave }
 }

@@ -49,7 +49,6 @@ import type { Settings } from './settings.ts'
 import { unprotectedPartsCheck } from './unprotected-parts.ts'
 import type { OtlpReceiver } from '../../write-receiver/otlp.ts'
 import { requestEveryone } from '../../replication/peers/request-everyone.ts'
-import { clusterBackend } from '../hive/cluster-backend.ts'
 import type { HiveNode } from '../hive/open.ts'
 import type { SetupWarnings } from '../hive/setup-warnings.ts'
 import type { ServerHistory } from '../history.ts'
@@ -216,7 +215,7 @@ export class Server {
       connections: listenerMetrics(this.#metrics),
       notifications: this.#notifications,
       access: this.#deps.access,
-      ...(this.#deps.member !== null && { peers: this.#deps.member.storage.endpoint(this.#settings.routePrefix) }),
+      ...(this.#deps.member?.managed === null && { peers: this.#deps.member.storage.endpoint(this.#settings.routePrefix) }),
     })
   }
 
@@ -552,17 +551,7 @@ export class Server {
       replay: () => opening.replay,
       queries: () => opened(this.#opened).roles.queries,
       admin: () => opened(this.#opened).admin,
-      cluster:
-        member === null
-          ? null
-          : clusterBackend(this.#settings.flags['cluster.hive'], member.hive.membership, () => request(channels.shardReplicas, null), {
-              recordsSpooled: () => member.storage.recordsSpooled,
-              unsettled: () => member.storage.unsettled(),
-              natsFull: () => member.hive.natsFull(),
-              warnings: () => [...member.storage.warnings(), ...(this.#setupWarnings?.list ?? [])],
-              natsHealth: member.hive.natsHealth,
-              isInPods: process.env['KUBERNETES_SERVICE_HOST'] !== undefined,
-            }),
+      cluster: member?.backend(request, () => this.#setupWarnings?.list ?? []) ?? null,
       alertmanager: this.#shownAlertmanager(),
       ownAlertmanagerConfig: () => this.#deps.alertmanager?.running() ?? null,
       alertmanagerConnections: () => opened(this.#opened).roles.alertmanagerConnections(),

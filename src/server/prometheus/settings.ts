@@ -64,7 +64,7 @@ export const actedOnFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
   'alertmanager.drain-notification-queue-on-shutdown', 'query.lookback-delta', 'query.timeout', 'query.max-concurrency',
   'pushgateway.web.listen-address', 'pushgateway.web.config.file', 'pushgateway.web.cors.origin', 'pushgateway.persistence.file', 'pushgateway.web.enable-admin-api', 'pushgateway.push.enable-utf8-names',
   'cluster.nats', 'cluster.hive', 'cluster.name', 'cluster.zone', 'cluster.address', 'cluster.stateful-set', 'cluster.replicas', 'cluster.shards',
-  'cluster.auto-split',
+  'cluster.auto-split', 'cluster.init', 'cluster.join', 'cluster.secret-file', 'cluster.listen-address',
   'cluster.nats-credentials', 'cluster.nats-ca', 'cluster.nats-cert', 'cluster.nats-key', 'cluster.nats-replicas', 'cluster.nats-log-size',
   'objstore.config-file', 'objstore.config', 'history.cache-size', 'history.compact', 'history.delete-other-servers', 'history.rules-read-other-servers', 'delete-delay', 'compact.enable-vertical-compaction', 'retention.resolution-raw', 'retention.resolution-5m', 'retention.resolution-1h', 'query.auto-downsampling', 'query.raw-samples-max', 'query.external-labels', 'query.replica-label',
   'agent', 'storage.agent.path', 'storage.agent.wal-segment-size', 'storage.agent.wal-compression', 'storage.agent.wal-compression-type', 'storage.agent.retention.max-time', 'storage.agent.no-lockfile',
@@ -127,20 +127,50 @@ export function checkPartsRun({ given }: Settings): void {
   }
 }
 
+export const isInHive = (flags: ServeFlags): boolean => flags['cluster.nats'] !== '' || flags['cluster.secret-file'] !== ''
+
+const managedNatsFlags = ['cluster.init', 'cluster.join', 'cluster.secret-file', 'cluster.listen-address'] as const
+const externalNatsFlags = [
+  'cluster.nats-credentials',
+  'cluster.nats-ca',
+  'cluster.nats-cert',
+  'cluster.nats-key',
+  'cluster.nats-replicas',
+] as const
+
 /**
- * A node of a hive has only a part of the samples, and samples that it wrote while alone would not fit the log of the hive.
- * @throws PromhiveError CONFIG_INVALID if a server without --cluster.nats is started on the directory of such a node,
- *   or has other flags of a hive.
+ * A server is alone, in a hive with external NATS servers, or in one that manages NATS. A node of a hive has only a part of the samples,
+ * and samples that it wrote while alone would not fit the log of the hive.
+ * @throws PromhiveError CONFIG_INVALID if the flags mix these modes, or the data directory belongs to another one.
  */
-export function checkIsAlone({ flags, given, dataDirectory }: Settings): void {
-  if (flags['cluster.nats'] !== '') return
-  const needless = [...given].find((name) => name.startsWith('cluster.') && name !== 'cluster.nats')
-  if (needless !== undefined)
-    throw new PromhiveError('CONFIG_INVALID', `cannot use --${needless} without --cluster.nats, which names the NATS servers of the hive`)
-  if (pathExists(`${dataDirectory}/promhive/member.json`))
-    throw new PromhiveError(
-      'CONFIG_INVALID',
-      `cannot start alone on ${dataDirectory}: it belongs to a node of a hive and contains only a part of the samples. Start it with --cluster.nats; to continue without the hive, create a snapshot of the hive and start with that`,
+export function checkHiveMode({ flags, given, dataDirectory }: Settings): void {
+  const refusal = (message: string): Error => new PromhiveError('CONFIG_INVALID', message)
+  const managedFlag = managedNatsFlags.find((name) => given.has(name))
+  const isMember = pathExists(`${dataDirectory}/promhive/member.json`)
+  const isManaged = isMember && pathExists(`${dataDirectory}/cluster/roster.json`)
+
+  if (flags['cluster.nats'] !== '') {
+    if (managedFlag !== undefined) throw refusal(`cannot use --${managedFlag} with --cluster.nats: it is for a hive that runs NATS itself`)
+    if (isManaged)
+      throw refusal(
+        `cannot use --cluster.nats: ${dataDirectory} belongs to a hive that runs NATS itself. Start it with --cluster.secret-file, or start a new hive on a backup`,
+      )
+    return
+  }
+
+  if (managedFlag !== undefined && !isInHive(flags))
+    throw refusal(`cannot use --${managedFlag} without --cluster.secret-file, which names the file with the secret of the hive`)
+  const hiveFlags = isInHive(flags)
+    ? externalNatsFlags
+    : [...given].filter((name) => name.startsWith('cluster.') && name !== 'cluster.nats')
+  const needless = hiveFlags.find((name) => given.has(name))
+  if (needless !== undefined) throw refusal(`cannot use --${needless} without --cluster.nats, which names the NATS servers of the hive`)
+
+  if (isInHive(flags) && !isMember && !flags['cluster.init'] && /^,*$/.test(flags['cluster.join']))
+    throw refusal(`cannot start on ${dataDirectory}: it belongs to no hive yet. Give --cluster.join=HOST, or --cluster.init for a new hive`)
+  if (!isInHive(flags) && isMember)
+    throw refusal(
+      `cannot start alone on ${dataDirectory}: it belongs to a node of a hive and contains only a part of the samples. Start it with --cluster.${isManaged ? 'secret-file' : 'nats'}; to continue without the hive, create a snapshot of the hive and start with that`,
     )
 }
 

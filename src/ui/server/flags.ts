@@ -10,7 +10,8 @@ export const FlagsContext = createContext<Flags | null>(null)
 /** Null until the flags are known. */
 export const useFlags = (): Flags | null => useContext(FlagsContext)
 
-export const isHive = (found: Flags | null): boolean => (found?.['cluster.nats'] ?? '') !== ''
+export const isHive = (found: Flags | null): boolean =>
+  (found?.['cluster.nats'] ?? '') !== '' || (found?.['cluster.secret-file'] ?? '') !== ''
 
 /** Whether this server uses a bucket. */
 export const hasHistory = (found: Flags | null): boolean =>

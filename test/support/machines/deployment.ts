@@ -53,6 +53,27 @@ export function withSeparateNats(flags: readonly string[]): Deployment {
   }
 }
 
+/** Starts a node of a hive that manages NATS. @param member null for the first node. */
+export async function startJoined(machine: Machine, command: readonly string[], member: Machine | null): Promise<void> {
+  const role = member === null ? '--cluster.init' : `--cluster.join=${member.address}`
+  machine.start('node', [...command, `--cluster.secret-file=${join(machine.directory, '../secret')}`, role])
+  await untilReady(machine)
+}
+
+/** As in docs/hive.md: the hive runs NATS itself. */
+export const withManagedNats: Deployment = {
+  async install([first, ...others], serve) {
+    await startJoined(first, serve(first), null)
+    await Promise.all(others.map((machine) => startJoined(machine, serve(machine), first)))
+  },
+
+  async wipeNats(machines) {
+    await Promise.all(machines.map((machine) => machine.die()))
+    for (const machine of machines) rmSync(machine.fileOnDisk('node/cluster/nats'), { recursive: true, force: true })
+    await Promise.all(machines.map((machine) => machine.boot()))
+  },
+}
+
 const hasNats = (machine: Machine): boolean => machine.service('nats') !== undefined
 
 function startNats(machine: Machine, servers: readonly Machine[]): void {

@@ -6,7 +6,7 @@ import { embeddedBus } from '../../../cluster/embedded/bus.ts'
 import { flagsForApi, parseServeFlags } from '../../../src/config/serve-flags.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
 import { checkIsOnly, announcePresence } from '../../../actors/membership/one-process.ts'
-import { checkIsAlone, checkPartsRun, settingsOf } from '../../../src/server/prometheus/settings.ts'
+import { checkHiveMode, checkPartsRun, settingsOf } from '../../../src/server/prometheus/settings.ts'
 
 it('a second process does not become the node that another one is', async () => {
   const bus = embeddedBus(nodeClock(), () => {})
@@ -22,7 +22,7 @@ it('a second process does not become the node that another one is', async () => 
 it('a directory of a hive is not opened without the hive, and its flags are not ignored', () => {
   const directory = mkdtempSync(join(tmpdir(), 'promhive-'))
   const check = (...flags) =>
-    checkIsAlone(settingsOf(parseServeFlags([`--storage.tsdb.path=${directory}`, ...flags], { program: 'serve', version: '' })))
+    checkHiveMode(settingsOf(parseServeFlags([`--storage.tsdb.path=${directory}`, ...flags], { program: 'serve', version: '' })))
   try {
     check()
     expect(() => check('--cluster.replicas=2')).toThrow('cannot use --cluster.replicas without --cluster.nats')

@@ -6,7 +6,7 @@ import { parseServeFlags, unsupportedFlags } from '../../../config/serve-flags.t
 import { checkAlertmanagerFiles } from '../../../server/alertmanager/config-file.ts'
 import { checkHistory } from '../../../server/history.ts'
 import { loadUsable } from '../../../server/prometheus/configuration.ts'
-import { actedOnFlags, checkIsAlone, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
+import { actedOnFlags, checkHiveMode, checkPartsRun, settingsOf } from '../../../server/prometheus/settings.ts'
 import { serviceArguments, serviceVariables } from '../../init/local-service.ts'
 import { dataDirectory, flagsFile } from '../../init/setup.ts'
 import { checkAccess } from '../access.ts'
@@ -22,7 +22,7 @@ export function checkService(given: readonly string[], io: CheckIo): ExitCode {
   const settings = settingsOf(parsed)
   const { flags } = settings
   checkPartsRun(settings)
-  checkIsAlone(settings)
+  checkHiveMode(settings)
   if (settings.hasHistory) checkHistory(settings, { read: io.readFile })
   const report = (file: string, { warnings }: Readonly<{ warnings: readonly string[] }>): void => {
     for (const warning of warnings) io.printError(`WARNING: ${warning}`)

@@ -1,0 +1,38 @@
+// Finds nats-server: the one that came with this installation, or else one on the PATH. Nothing is downloaded.
+import { execFile } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
+import { isAbsent } from '../../../src/base/file-errors.ts'
+import { pathExists } from '../../../src/ports/node/exists.ts'
+
+/** The version in packages and images. */
+export const natsVersion = '2.15.3'
+export const natsModule = `github.com/nats-io/nats-server/v2@v${natsVersion}`
+
+/** The first version that can begin a connection with TLS. */
+const versionMin = '2.10.4'
+const versionTimeoutMs = 10_000
+
+const included = fileURLToPath(new URL('../../../nats-server', import.meta.url))
+
+export const isBefore = (version: string, other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0
+
+/** Returns the command of a suitable server. @throws PromhiveError CONFIG_INVALID, which says how to get one. */
+export async function findNatsServer(program = pathExists(included) ? included : 'nats-server'): Promise<string> {
+  if (process.platform === 'win32')
+    throw new PromhiveError('CONFIG_INVALID', 'cannot run NATS on Windows: start it yourself, and use --cluster.nats')
+
+  const refusal = (why: string): Error =>
+    new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot run NATS, because ${why}: put one from https://nats.io/download on the PATH, or run \`go install ${natsModule}\``,
+    )
+  const { stdout } = await promisify(execFile)(program, ['--version'], { timeout: versionTimeoutMs }).catch((thrown: unknown) => {
+    throw refusal(isAbsent(thrown) ? `there is no ${program}` : `${program} fails (${messageOf(thrown).trim()})`)
+  })
+
+  const version = /\d+\.\d+\.\d+/.exec(stdout)?.[0] ?? '0'
+  if (isBefore(version, versionMin)) throw refusal(`${program} has version ${version}, and ${versionMin} or newer is needed`)
+  return program
+}

@@ -1,0 +1,68 @@
+// The files of this node's NATS server. All but the storage are written again at each of its starts.
+//
+//   ‹data›/cluster/nats/‹generation›/   nats.conf, ca.pem, cert.pem, key.pem, jetstream/
+import { resolve } from 'node:path'
+import { utf8Bytes } from '../../../src/base/bytes.ts'
+import { isWildcard, printAddress, type Address } from '../../../src/model/net/address.ts'
+import { makeDurableDirectory, type Disk } from '../../../src/ports/disk.ts'
+import { natsCredentials } from './certificates.ts'
+import { clientAddress, routeAddress } from './node-ports.ts'
+
+/** What a server is started with. Addresses are those of peer ports. */
+export type ServerPlan = Readonly<{
+  generationId: string
+  name: string
+  /** Null for the only server of a generation. */
+  cluster: Readonly<{ own: Address; others: readonly Address[] }> | null
+}>
+
+export type ServerHost = Readonly<{ directory: string; listen: Address; secret: string; disk: Disk }>
+
+export const configFile = 'nats.conf'
+
+/** NATS' own default depends on the free space at its start, and so would stay tiny after a start on a nearly full disk. */
+const diskShare = 0.5
+const handshakeSeconds = 5
+
+/** Returns the directory in which the server must run. */
+export function writeServerFiles(plan: ServerPlan, { directory, listen, secret, disk }: ServerHost): string {
+  const home = resolve(directory, plan.generationId)
+  if (!disk.exists(`${home}/${configFile}`)) {
+    makeDurableDirectory(disk, home)
+    disk.makePrivate?.(home)
+  }
+
+  const credentials = natsCredentials(secret, plan.generationId, plan.cluster === null ? [] : [plan.cluster.own.host])
+  for (const [name, text] of Object.entries(credentials)) {
+    disk.write(`${home}/${name}.pem`, utf8Bytes(text))
+    disk.makePrivate?.(`${home}/${name}.pem`)
+  }
+
+  const config = configOf(plan, listen, Math.floor(disk.space(home).totalBytes * diskShare))
+  disk.write(`${home}/${configFile}`, utf8Bytes(`${JSON.stringify(config, null, 2)}\n`))
+  return home
+}
+
+function configOf({ generationId, name, cluster }: ServerPlan, { host, port }: Address, storeBytesMax: number): object {
+  const listen = { host: isWildcard(host) ? '0.0.0.0' : host, port }
+  const tls = { ca_file: 'ca.pem', cert_file: 'cert.pem', key_file: 'key.pem', verify: true, timeout: handshakeSeconds }
+
+  return {
+    server_name: name,
+    listen: printAddress(clientAddress(listen)),
+    logtime: false,
+    // Otherwise the server would describe itself to clients that lack the secret
+    tls: { ...tls, handshake_first: true },
+    jetstream: { store_dir: '.', sync_interval: 'always', max_file_store: storeBytesMax },
+    ...(cluster !== null && {
+      cluster: {
+        name: `promhive-${generationId}`,
+        listen: printAddress(routeAddress(listen)),
+        advertise: printAddress(routeAddress(cluster.own)),
+        routes: cluster.others.map((other) => `nats://${printAddress(routeAddress(other))}`),
+        no_advertise: true,
+        tls,
+      },
+    }),
+  }
+}

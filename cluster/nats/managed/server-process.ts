@@ -1,0 +1,89 @@
+// One run of nats-server as a child process, and what its log says about it.
+import { spawn, type ChildProcess } from 'node:child_process'
+import { createInterface } from 'node:readline'
+import type { Logger } from '../../../src/base/logger.ts'
+import { configFile } from './server-files.ts'
+
+/**
+ * Runs the server, and sends it the signals that are named on standard input. That pipe closes when the node ends, even by SIGKILL, and the
+ * server is then killed. An orphan would keep the ports and the storage from the next start.
+ */
+const guard = `exec 3<&0
+"$@" 3<&- & server=$!
+{ while read -r signal; do kill -s "$signal" $server; done; kill -s KILL $server; } <&3 2>/dev/null & reader=$!
+wait $server; status=$?
+kill $reader 2>/dev/null; wait; exit $status`
+
+const stopMs = 5_000
+const repeatAfterMs = 60_000
+
+/** After these, JetStream or one of its streams stays off until a restart. */
+const storageFailure = /will be DISABLED|critical write error|no space left on device|disk quota exceeded/i
+/** Port checks cause these, and so do nodes that are down or have yet to learn of a new generation. The status names such nodes. */
+const connectionFailure = /TLS (route )?handshake|Error trying to connect to route|Waiting for routing/i
+
+export type ProcessOptions = Readonly<{ program: string; directory: string; memoryBytes: number; logger: Logger }>
+
+export class ServerProcess {
+  state: 'starting' | 'ready' | 'ended' = 'starting'
+  hasStorageFailed = false
+  /** Why the process has ended. */
+  endedBecause = ''
+  /** Resolves when `state` is no longer `starting`. */
+  readonly started: Promise<unknown>
+  readonly #ready = Promise.withResolvers<void>()
+  readonly #ended = Promise.withResolvers<void>()
+  readonly #child: ChildProcess
+  readonly #logger: Logger
+  readonly #logged = new Set<string>()
+
+  constructor({ program, directory, memoryBytes, logger }: ProcessOptions) {
+    this.#logger = logger
+    this.started = Promise.race([this.#ready.promise, this.#ended.promise])
+    this.#child = spawn('/bin/sh', ['-c', guard, 'promhive-nats', program, '--config', configFile], {
+      cwd: directory,
+      env: { PATH: process.env['PATH'], GOMEMLIMIT: memoryBytes === Infinity ? 'off' : String(memoryBytes) },
+      stdio: ['pipe', 'ignore', 'pipe'],
+      // Ctrl-C must not reach the server, because the node still writes to it while it stops
+      detached: true,
+    })
+
+    this.#child.once('error', (error) => this.#end(error.message))
+    this.#child.once('close', (code, signal) => this.#end(code === null ? `it got ${signal}` : `exit code ${code}`))
+    // The streams are missing if the process could not be created
+    this.#child.stdin?.on('error', () => {})
+    if (this.#child.stderr) createInterface({ input: this.#child.stderr }).on('line', (line) => this.#read(line))
+  }
+
+  /** Kills the server if it does not end in time. One that is stuck in the kernel may outlast this call, as `state` then shows. */
+  async stop(): Promise<void> {
+    for (const signal of ['TERM', 'KILL']) {
+      if (this.state === 'ended') return
+      this.#child.stdin?.write(`${signal}\n`)
+      await Promise.race([this.#ended.promise, new Promise((resolve) => setTimeout(resolve, stopMs).unref())])
+    }
+  }
+
+  #end(why: string): void {
+    this.state = 'ended'
+    this.endedBecause ||= why
+    this.#ended.resolve()
+  }
+
+  #read(line: string): void {
+    // Errors in the configuration, and panics, have no level
+    const [, level = 'FTL', text = line] = /^\[\d+\] \[(\w+)\] (.*)$/.exec(line) ?? []
+    if (level === 'FTL') this.endedBecause ||= text
+    if (storageFailure.test(text)) this.hasStorageFailed = true
+    if (text === 'Server is ready' && this.state === 'starting') {
+      this.state = 'ready'
+      this.#ready.resolve()
+    }
+
+    const pattern = text.replace(/\d+/g, '')
+    if (level === 'INF' || connectionFailure.test(text) || this.#logged.has(pattern)) return this.#logger.debug({}, text)
+    this.#logged.add(pattern)
+    setTimeout(() => this.#logged.delete(pattern), repeatAfterMs).unref()
+    this.#logger.warn({}, text)
+  }
+}

@@ -1,0 +1,183 @@
+// Keeps this node's NATS server as the current generation wants it: running, or absent with its ports reserved. The server is restarted if
+// it ends or hangs, and after a failure of its storage once the disk has room. No failure here stops the node: it only sets `problem`.
+import { once } from 'node:events'
+import { connect } from 'node:tls'
+import { isDeepStrictEqual } from 'node:util'
+import { backOffMs, type RestartPolicy } from '../../../src/base/back-off.ts'
+import { messageOf } from '../../../src/base/errors.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import { Serial } from '../../../src/base/serial.ts'
+import { isWildcard, type Address } from '../../../src/model/net/address.ts'
+import type { Clock, Timer } from '../../../src/ports/clock.ts'
+import type { Random } from '../../../src/ports/random.ts'
+import { memberName, natsCredentials, type Credentials } from './certificates.ts'
+import { clientAddress, ReservedPorts, routeAddress } from './node-ports.ts'
+import { findNatsServer } from './program.ts'
+import { writeServerFiles, type ServerHost, type ServerPlan } from './server-files.ts'
+import { ServerProcess } from './server-process.ts'
+
+export type SupervisorDependencies = ServerHost & Readonly<{ memoryBytes: number; clock: Clock; random: Random; logger: Logger }>
+
+type Run = {
+  readonly plan: ServerPlan
+  readonly server: ServerProcess
+  readonly credentials: Credentials
+  readonly startMs: number
+  probedMs: number
+  failedProbes: number
+}
+
+const restarts: RestartPolicy = { firstMs: 500, maxMs: 15_000, quietMs: 60_000 }
+const checkEveryMs = 1_000
+const probeEveryMs = 5_000
+/** Probes are counted instead of time, so that a pause of the whole machine does not look like a hang. */
+const failedProbesMax = 5
+/** A server reads all its streams before it listens. */
+const startMsMax = 600_000
+const freeBytesMin = 32 << 20
+
+/** Where programs on this machine reach a listener. */
+export const locally = ({ host, port }: Address): Address => ({ host: isWildcard(host) ? '127.0.0.1' : host, port })
+
+export class NatsSupervisor {
+  /** Why this node's server does not work, or why the node could not run one; '' if all is well. */
+  problem = ''
+  readonly #deps: SupervisorDependencies
+  readonly #ports = new ReservedPorts()
+  readonly #checks = new Serial()
+  /** Undefined before the first call of `follow`. */
+  #plan: ServerPlan | null | undefined
+  #run: Run | null = null
+  #program: string | null = null
+  #failures = 0
+  #timer: Timer | null = null
+  #isClosed = false
+
+  constructor(deps: SupervisorDependencies) {
+    this.#deps = deps
+  }
+
+  /** Resolves when the first attempt has succeeded or failed. @param plan null if this node runs no server. */
+  async follow(plan: ServerPlan | null): Promise<void> {
+    if (isDeepStrictEqual(plan, this.#plan)) return
+    this.#plan = plan
+    this.#failures = 0
+    await this.#check()
+    await this.#run?.server.started
+    if (this.#run !== null) await this.#check()
+  }
+
+  /** Removes the storage of all generations but this one. */
+  removeOthers(generationId: string): void {
+    const { disk, directory } = this.#deps
+    const inUse = [generationId, this.#run?.plan.generationId]
+    for (const name of disk.list(directory)) if (!inUse.includes(name)) disk.remove(`${directory}/${name}`)
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    return this.#checks.run(async () => {
+      this.#timer?.cancel()
+      await this.#run?.server.stop()
+      await this.#ports.holdOnly([])
+    })
+  }
+
+  #check(): Promise<void> {
+    const { clock, random, logger } = this.#deps
+    return this.#checks.run(async () => {
+      this.#timer?.cancel()
+      if (this.#isClosed) return
+
+      let waitMs = checkEveryMs
+      try {
+        await this.#step()
+      } catch (thrown) {
+        const why = messageOf(thrown)
+        if (why !== this.problem) logger.error({ why }, 'NATS cannot run on this node, which keeps working and tries again')
+        this.problem = why
+        waitMs = backOffMs(restarts, this.#failures++, random)
+      }
+      this.#timer = clock.after(waitMs, () => void this.#check())
+    })
+  }
+
+  async #step(): Promise<void> {
+    const { listen } = this.#deps
+    const plan = this.#plan ?? null
+    if (this.#run?.plan === plan) return this.#watch(this.#run)
+
+    await this.#stop()
+    this.#program ??= await findNatsServer()
+    if (plan !== null) return this.#start(plan, this.#program)
+
+    await this.#ports.holdOnly([clientAddress(listen), routeAddress(listen)])
+    this.problem = ''
+  }
+
+  async #start(plan: ServerPlan, program: string): Promise<void> {
+    const { listen, secret, memoryBytes, clock, logger } = this.#deps
+    const directory = writeServerFiles(plan, this.#deps)
+    await this.#ports.holdOnly([])
+
+    const server = new ServerProcess({ program, directory, memoryBytes, logger })
+    const startMs = clock.monotonicMs()
+    this.#run = { plan, server, credentials: natsCredentials(secret, plan.generationId), startMs, probedMs: startMs, failedProbes: 0 }
+    logger.info({ port: clientAddress(listen).port, generation: plan.generationId }, 'Starting nats-server')
+  }
+
+  async #stop(): Promise<void> {
+    if (this.#run === null) return
+    await this.#run.server.stop()
+    // Two servers on one storage would damage it
+    if (this.#run.server.state !== 'ended') throw new Error('nats-server does not end, probably because its disk hangs')
+    this.#run = null
+  }
+
+  async #watch(run: Run): Promise<void> {
+    const { listen, disk, directory, clock } = this.#deps
+    const { server, plan } = run
+    // Without JetStream, the server still relays heartbeats
+    if (server.hasStorageFailed && disk.space(directory).freeBytes < freeBytesMin) throw new Error('the disk is full')
+
+    const failure = await this.#failureOf(run)
+    if (failure !== null) {
+      await this.#stop()
+      throw new Error(failure)
+    }
+
+    if (server.state !== 'ready') return
+    if (plan.cluster === null) await this.#ports.holdOnly([routeAddress(listen)])
+    if (clock.monotonicMs() - run.startMs > restarts.quietMs) this.#failures = 0
+    this.problem = ''
+  }
+
+  /** Why the server has to be started again; null if it need not. */
+  async #failureOf(run: Run): Promise<string | null> {
+    const { server } = run
+    const nowMs = this.#deps.clock.monotonicMs()
+    if (server.state === 'ended') return `nats-server has ended: ${server.endedBecause}`
+    if (server.hasStorageFailed) return 'nats-server could not write to the disk'
+    if (server.state === 'starting') return nowMs - run.startMs > startMsMax ? 'nats-server does not finish its start' : null
+
+    if (nowMs - run.probedMs >= probeEveryMs) {
+      run.probedMs = nowMs
+      const responds = await greets(clientAddress(locally(this.#deps.listen)), run.credentials)
+      run.failedProbes = responds ? 0 : run.failedProbes + 1
+    }
+    return run.failedProbes >= failedProbesMax ? 'nats-server has stopped responding' : null
+  }
+}
+
+/** Whether the server greets a client. Its monitoring port stays closed, because that cannot demand a certificate. */
+async function greets(address: Address, credentials: Credentials): Promise<boolean> {
+  const socket = connect({ ...address, ...credentials, servername: memberName }).on('error', () => {})
+  try {
+    await once(socket, 'data', { signal: AbortSignal.timeout(probeEveryMs) })
+    return true
+  } catch {
+    return false
+  } finally {
+    socket.destroy()
+  }
+}

@@ -1,0 +1,53 @@
+// Requests on the peer port of a hive that manages NATS, as JSON. They need neither NATS nor an open storage, and mutual TLS is their only
+// authentication. Nodes repeat their greetings every few seconds, so a lost one only delays them.
+import type { NodeId } from '../../src/model/ids.ts'
+import type { Address } from '../../src/model/net/address.ts'
+import type { Generation } from './nats-generation.ts'
+
+/** The name of a message follows this path. */
+export const memberPath = '/promhive/member/'
+/** Carries `lineageOf` in the requests of peer-message.ts. */
+export const lineageHeader = 'x-promhive-lineage'
+
+/** The peer port of a node. Only that node raises `version`, when its address changes. */
+export type Contact = Address & Readonly<{ node: NodeId; version: number }>
+
+export type Greeting = Readonly<{
+  /** 0 while the sender is joining. */
+  node: NodeId
+  generation: Generation
+  contacts: readonly Contact[]
+  /** Set once the sender has stopped appending, because this generation is next. `isSaved`: it has all records on its disk. */
+  preparation: Readonly<{ id: string; isSaved: boolean }> | null
+  /** Why the sender cannot run a NATS server; '' if it can. */
+  problem: string
+}>
+
+/** What a new node needs for its checks. */
+export type Introduction = Readonly<{
+  greeting: Greeting
+  /** The result of `encodeTable`. */
+  table: string
+  /** Whether the member has just read that table from NATS. */
+  hasQuorum: boolean
+  alive: readonly NodeId[]
+  /** --cluster.hive */
+  hiveName: string
+  release: string
+  nowMs: number
+  /** The disk space that the member's replicas take. */
+  usedBytes: number
+  /** The IP address from which the request came. */
+  seenAs: string
+}>
+
+/** `dialed` is the host to which the request was sent. With `seenAs`, it lets a node find its own address. */
+export type MemberMessages = {
+  greet: (request: Readonly<{ greeting: Greeting; dialed: string }>) => Readonly<{ greeting: Greeting; seenAs: string }>
+  introduce: (request: Readonly<{ dialed: string }>) => Introduction
+  /** Returns those ports of the node at this address to which the receiver cannot connect. */
+  probe: (request: Address) => readonly number[]
+}
+
+export type MemberRequest<Name extends keyof MemberMessages> = Parameters<MemberMessages[Name]>[0]
+export type MemberResponse<Name extends keyof MemberMessages> = ReturnType<MemberMessages[Name]>

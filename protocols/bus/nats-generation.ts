@@ -1,0 +1,50 @@
+// Which nodes run NATS, in a hive that manages it. Each set of servers is a generation, which begins with empty storage
+// (docs/internals/managed-nats.md).
+import { count, list, object, text, textOf, type Shape } from '../../src/base/shape.ts'
+import type { NodeId } from '../../src/model/ids.ts'
+
+/** An operator's order to continue without dead nodes, given while the table could not be changed. */
+export type Takeover = Readonly<{ id: string; dead: readonly NodeId[] }>
+
+export type Generation = Readonly<{
+  /** The id of the first generation. It tells apart two hives that have the same secret. */
+  root: string
+  /** Random. It names the storage of the servers, and selects their certificate authority. */
+  id: string
+  number: number
+  /** `name` is that of the server in NATS, which must stay the same if its node is renamed. */
+  servers: readonly Readonly<{ node: NodeId; name: string }>[]
+  /** All takeovers that have led to this generation, the oldest first. */
+  takeovers: readonly Takeover[]
+}>
+
+const id = textOf((value) => /^[\da-f]{16}$/.test(value), '16 hexadecimal digits')
+
+export const generationShape: Shape<Generation> = object({
+  root: id,
+  id,
+  number: count,
+  servers: list(object({ node: count, name: text })),
+  takeovers: list(object({ id, dead: list(count) })),
+})
+
+/** `foreign`: of another hive. `diverged`: each follows a takeover that the other lacks, so neither may replace the other. */
+export type Relation = 'same' | 'newer' | 'older' | 'diverged' | 'foreign'
+
+/** What `other` is to `own`. A takeover outranks whatever the nodes that it gave up have decided among themselves. */
+export function relationOf(other: Generation, own: Generation): Relation {
+  if (other.root !== own.root) return 'foreign'
+  if (other.id === own.id) return 'same'
+  if (other.takeovers.some((takeover, i) => takeover.id !== (own.takeovers[i] ?? takeover).id)) return 'diverged'
+
+  const lead = other.takeovers.length - own.takeovers.length || other.number - own.number
+  // The numbers are equal only if NATS has lost a change of the table. Any choice that all nodes make alike will do
+  const isNewer = lead === 0 ? other.id > own.id : lead > 0
+  return isNewer ? 'newer' : 'older'
+}
+
+/** The same for all generations between two takeovers. Only nodes of one lineage may exchange tables and samples. */
+export const lineageOf = ({ root, takeovers }: Generation): string => takeovers.at(-1)?.id ?? root
+
+export const runsNats = (generation: Generation | undefined, node: NodeId): boolean =>
+  generation?.servers.some((server) => server.node === node) === true

@@ -1,0 +1,105 @@
+// The checks of a new node, before it changes anything. Each refusal is one sentence with the cure. Its code is UNAVAILABLE if waiting may
+// help, and CONFIG_INVALID otherwise.
+import { toleranceMs } from '../../../../actors/membership/clock-check.ts'
+import { allAddresses, closedPorts, ReservedPorts } from '../../../../cluster/nats/managed/node-ports.ts'
+import { isBefore } from '../../../../cluster/nats/managed/program.ts'
+import { decodeTable, type ClusterTable } from '../../../../protocols/bus/cluster-table.ts'
+import type { Introduction } from '../../../../protocols/bus/member-messages.ts'
+import { currentNodes } from '../../../../protocols/http/node-states.ts'
+import { utf8Bytes } from '../../../base/bytes.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import { errnoOf } from '../../../base/file-errors.ts'
+import { printAddress, type Address } from '../../../model/net/address.ts'
+import { peerUrl, type MemberClient } from './member-client.ts'
+import type { NodeOptions } from './node-options.ts'
+
+export type Applicant = NodeOptions & Readonly<{ release: string; freeBytes: number; nowMs: number }>
+
+/** Beside the replicas, for the spool and for NATS. */
+const spareBytes = 64e6
+
+const refusal = (why: string): Error => new PromhiveError('CONFIG_INVALID', `cannot join: ${why}`)
+const delay = (why: string): Error => new PromhiveError('UNAVAILABLE', `cannot join: ${why}`)
+
+export const tableOf = ({ table }: Introduction): ClusterTable => decodeTable(utf8Bytes(table))
+
+/** Where others will reach the new node. */
+export const addressOf = ({ advertised, listen }: NodeOptions, { seenAs }: Introduction): Address =>
+  advertised ?? { host: seenAs, port: listen.port }
+
+/** Returns the IP address and port of the node at `seed`, if that has the same secret. */
+export async function findMember(client: MemberClient, seed: Address): Promise<Address> {
+  const where = printAddress(seed)
+  const { kind, ip } = await client.identify(seed).catch((thrown: unknown) => {
+    const isUnknown = (thrown as NodeJS.ErrnoException).syscall === 'getaddrinfo'
+    const why = isUnknown
+      ? `this machine cannot resolve ${seed.host}, so give the IP address of a member`
+      : `${where} does not respond (${errnoOf(thrown) || 'timeout'}), so check that a hive runs there, and open its TCP ports ${seed.port} to ${seed.port + 2}`
+    throw new PromhiveError('UNAVAILABLE', why)
+  })
+
+  if (kind === 'member') return { host: ip, port: seed.port }
+  const why =
+    kind === 'otherSecret'
+      ? `the hive at ${where} has another secret, so copy the secret from that machine`
+      : `${where} is not the peer port of a hive, so leave out the port, or give that of the member's --cluster.listen-address`
+  throw new PromhiveError('CONFIG_INVALID', why)
+}
+
+/** The checks that need no further request. */
+export function checkApplicant(applicant: Applicant, introduction: Introduction): void {
+  const { name, release, freeBytes } = applicant
+  const nodes = currentNodes(tableOf(introduction))
+  const drain = (node: string): string => `run \`promhive cluster drain --dead ${node}\` on a member if that machine is gone`
+
+  const withoutPatch = (version: string): string => version.split('.', 2).join('.')
+  if (isBefore(withoutPatch(release), withoutPatch(introduction.release)))
+    throw refusal(`this is Promhive ${release} and the hive runs ${introduction.release}, so upgrade this machine first`)
+
+  const skewMs = applicant.nowMs - introduction.nowMs
+  if (Math.abs(skewMs) > toleranceMs) {
+    const skew = `${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'}`
+    throw refusal(`the clock of this machine is ${skew} the member's, so synchronize both, as with \`timedatectl set-ntp true\``)
+  }
+
+  if (nodes.some((node) => node.name === name))
+    throw refusal(`the hive already has a node ${name}, so give another --cluster.name, or ${drain(name)}`)
+  const url = peerUrl(addressOf(applicant, introduction))
+  const occupant = nodes.find(({ address }) => address === url)
+  if (occupant !== undefined)
+    throw refusal(`the node ${occupant.name} has the address ${url}, so give another --cluster.address, or ${drain(occupant.name)}`)
+
+  const neededBytes = introduction.usedBytes + spareBytes
+  if (freeBytes < neededBytes)
+    throw refusal(`the data needs ${Math.ceil(neededBytes / 1e6)} MB and ${Math.floor(freeBytes / 1e6)} MB are free, so make room first`)
+
+  if (!introduction.hasQuorum)
+    throw delay('NATS does not work in the hive at the moment, so see `promhive cluster status` on a member, and try again')
+}
+
+/** Tests all ports between this machine and every live member, in both directions. */
+export async function checkPorts(client: MemberClient, node: NodeOptions, introduction: Introduction): Promise<void> {
+  const own = addressOf(node, introduction)
+  const names = new Map(currentNodes(tableOf(introduction)).map(({ number, name }) => [number, name]))
+  const members = introduction.greeting.contacts.filter((contact) => introduction.alive.includes(contact.node))
+  const ports = new ReservedPorts()
+
+  const check = async (member: Address, name: string): Promise<void> => {
+    const theirs = await closedPorts(member)
+    if (theirs.length > 0)
+      throw delay(`this machine cannot reach ${name} at ${member.host}, so open TCP port ${theirs.join(', ')} in the firewall there`)
+
+    const ours = await client.send(member, 'probe', own)
+    if (ours.length > 0)
+      throw delay(
+        `${name} cannot reach this machine at ${own.host}, so open TCP port ${ours.join(', ')} in the firewall here, or give another --cluster.address`,
+      )
+  }
+
+  try {
+    await ports.holdOnly(allAddresses(node.listen))
+    await Promise.all(members.map((member) => check(member, names.get(member.node) ?? member.host)))
+  } finally {
+    await ports.holdOnly([])
+  }
+}

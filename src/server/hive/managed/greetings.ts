@@ -1,0 +1,89 @@
+// Exchanges greetings with the other nodes. They spread the newest generation and changed addresses without NATS, and show which nodes
+// could run a server.
+import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
+import { relationOf } from '../../../../protocols/bus/nats-generation.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { NodeId } from '../../../model/ids.ts'
+import type { Address } from '../../../model/net/address.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { MemberClient } from './member-client.ts'
+import type { PeerPort } from './peer-port.ts'
+import type { Roster } from './roster.ts'
+
+export type GreetingDependencies = Readonly<{
+  roster: Roster
+  client: MemberClient
+  port: PeerPort
+  own: () => Greeting
+  clock: Clock
+  logger: Logger
+}>
+
+const timeoutMs = 2_000
+const conflictKeptMs = 60_000
+
+const conflictTexts = {
+  foreign: (host: string) => `${host} has the secret of this hive, but has founded another one: see "Two hives" in docs/hive.md`,
+  diverged: (host: string) => `The hive is split, because drain --dead was run both here and at ${host}: see "Two hives" in docs/hive.md`,
+}
+
+export class Greetings {
+  readonly #deps: GreetingDependencies
+  readonly #latest = new Map<NodeId, Greeting>()
+  /** When each conflict was last seen. */
+  readonly #conflicts = new Map<string, number>()
+
+  constructor(deps: GreetingDependencies) {
+    this.#deps = deps
+    deps.port.handle('greet', ({ greeting, dialed }, from) => {
+      this.#hear(greeting, from, dialed)
+      return { greeting: deps.own(), seenAs: from }
+    })
+  }
+
+  /** Undefined if the node has not responded to the last greeting. */
+  of(node: NodeId): Greeting | undefined {
+    return node === this.#deps.roster.own.node ? this.#deps.own() : this.#latest.get(node)
+  }
+
+  /** Describes the nodes that have the secret, but cannot be part of this hive. */
+  conflicts(): string[] {
+    const sinceMs = this.#deps.clock.monotonicMs() - conflictKeptMs
+    for (const [text, seenMs] of this.#conflicts) if (seenMs < sinceMs) this.#conflicts.delete(text)
+    return [...this.#conflicts.keys()]
+  }
+
+  /** Never rejects. @param seeds further addresses at which a member may be. */
+  async exchange(contacts: readonly Contact[], seeds: readonly Address[] = []): Promise<void> {
+    const greetContact = async (contact: Contact): Promise<void> => {
+      // Another node may have taken over the address
+      if ((await this.#greet(contact)) !== contact.node) this.#latest.delete(contact.node)
+    }
+    await Promise.all([...contacts.map(greetContact), ...seeds.map((seed) => this.#greet(seed))])
+  }
+
+  /** Returns the node of this hive that has responded, if any. */
+  async #greet(address: Address): Promise<NodeId | null> {
+    const { client, own } = this.#deps
+    const response = await client.send(address, 'greet', { greeting: own(), dialed: address.host }, timeoutMs).catch(() => null)
+    return response !== null && this.#hear(response.greeting, address.host, response.seenAs) ? response.greeting.node : null
+  }
+
+  /** Returns whether the sender belongs to this hive. */
+  #hear(greeting: Greeting, host: string, ownHost: string): boolean {
+    const { roster, clock, logger } = this.#deps
+    const relation = relationOf(greeting.generation, roster.generation)
+    if (relation === 'foreign' || relation === 'diverged') {
+      const text = conflictTexts[relation](host)
+      if (!this.conflicts().includes(text)) logger.error({}, text)
+      this.#conflicts.set(text, clock.monotonicMs())
+      return false
+    }
+
+    this.#latest.set(greeting.node, greeting)
+    roster.noteOwnHost(ownHost)
+    roster.merge(greeting.contacts)
+    if (relation === 'newer') roster.adopt(greeting.generation)
+    return true
+  }
+}

@@ -1,0 +1,296 @@
+// The parts that a node has if its hive manages NATS: the peer port, the roster, and possibly a NATS server. They start before the node
+// becomes a member, and end after it. Only loaded with --cluster.secret-file.
+import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
+import { clientTls, natsCredentials } from '../../../../cluster/nats/managed/certificates.ts'
+import { clientAddress, closedPorts, parsePeerAddress } from '../../../../cluster/nats/managed/node-ports.ts'
+import { readSecret, writeNewSecret } from '../../../../cluster/nats/managed/secret.ts'
+import type { ServerPlan } from '../../../../cluster/nats/managed/server-files.ts'
+import { locally, NatsSupervisor } from '../../../../cluster/nats/managed/supervisor.ts'
+import type { ManagedServers } from '../../../../cluster/nats/options.ts'
+import { usedBytes } from '../../../../cluster/placement/disk-space.ts'
+import { encodeTable, nodeOf } from '../../../../protocols/bus/cluster-table.ts'
+import { lineageHeader, type Contact, type Greeting, type Introduction } from '../../../../protocols/bus/member-messages.ts'
+import { lineageOf, runsNats } from '../../../../protocols/bus/nats-generation.ts'
+import { currentNodes, hasLeft } from '../../../../protocols/http/node-states.ts'
+import type { ClusterBackend } from '../../../api/prometheus/cluster-routes.ts'
+import { utf8Text } from '../../../base/bytes.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import { printAddress, type Address } from '../../../model/net/address.ts'
+import { every } from '../../../ports/clock.ts'
+import { makeDurableDirectory, type DiskLock } from '../../../ports/disk.ts'
+import type { Http } from '../../../ports/http.ts'
+import { buildInfo } from '../../prometheus/build-info.ts'
+import type { Settings } from '../../prometheus/settings.ts'
+import type { MemberStorage } from '../member-storage.ts'
+import { Chores } from './chores.ts'
+import { firstRoster, type Start, type StartDependencies } from './first-roster.ts'
+import { Greetings } from './greetings.ts'
+import { managedBackend } from './managed-backend.ts'
+import { MemberClient, peerUrl } from './member-client.ts'
+import { nodeOptionsOf } from './node-options.ts'
+import { PeerPort } from './peer-port.ts'
+import { contactsIn, Roster } from './roster.ts'
+import { ServerChanges } from './server-changes.ts'
+
+type Dependencies = StartDependencies & Readonly<{ secret: string; lock: DiskLock }>
+type Member = Readonly<{ membership: NodeMembership; storage: MemberStorage; changes: ServerChanges }>
+
+const pollEveryMs = 1_000
+/** While nothing changes, nodes greet each other only this often. */
+const quietGreetingMs = 10_000
+/** How long the start of a member waits for its own server. */
+const serverWaitMs = 2_000
+/** The storage of earlier generations is removed when the hive has been settled for this long. */
+const settledMsMin = 60_000
+/** By default, the node's own budget leaves this much of the memory. */
+const natsMemoryShare = 0.1
+const natsMemoryBytesMin = 64 << 20
+
+export class ManagedNode {
+  readonly name: string
+  readonly mayFound: boolean
+  /** With these, a small hive has all series on every node, which costs least. */
+  readonly layout: Readonly<{ shards: number; copies: number }>
+  readonly servers: ManagedServers
+  /** For requests to other nodes. */
+  readonly http: Http
+  readonly #deps: Dependencies
+  readonly #roster: Roster
+  readonly #port: PeerPort
+  readonly #greetings: Greetings
+  readonly #supervisor: NatsSupervisor
+  readonly #chores: Chores
+  #member: Member | null = null
+  #backend: ClusterBackend | null = null
+  #endpoint: ReturnType<ManagedServers['current']> | null = null
+  #onServersChanged = (): void => {}
+  #stopPolling = (): void => {}
+  #greetedMs = -Infinity
+  #unsettledMs: number
+
+  private constructor({ role, state }: Start, deps: Dependencies) {
+    const { settings, node, client, directory, clock, logger } = deps
+    const { flags, given, memory } = settings
+    this.#deps = deps
+    this.name = node.name
+    this.mayFound = role === 'founder'
+    this.layout = {
+      shards: given.has('cluster.shards') ? flags['cluster.shards'] : 1,
+      copies: given.has('cluster.replicas') ? flags['cluster.replicas'] : 3,
+    }
+
+    this.#unsettledMs = clock.monotonicMs()
+    this.#chores = new Chores(logger)
+    this.#roster = new Roster(state, node.listen.port, node.advertised)
+    this.#port = new PeerPort(node.listen, client.credentials)
+    this.#greetings = new Greetings({ ...deps, roster: this.#roster, port: this.#port, own: () => this.#greeting() })
+    this.#supervisor = new NatsSupervisor({
+      ...deps,
+      directory: `${directory}/nats`,
+      listen: node.listen,
+      memoryBytes: Math.max(natsMemoryBytesMin, Math.floor(memory.limitBytes * natsMemoryShare)),
+      logger: logger.child({ child: 'nats-server' }),
+    })
+
+    this.http = client.forPeers(() => lineageOf(this.#roster.generation))
+    this.servers = {
+      current: () => this.#currentServers(),
+      isRetiring: () => this.#member !== null && this.#member.changes.preparation !== null,
+      onChange: (handler) => void (this.#onServersChanged = handler),
+    }
+  }
+
+  /** A member starts whatever the state of its ports and of NATS is. For a new node, this throws what is in the way. */
+  static async open(settings: Settings, ports: Pick<Dependencies, 'clock' | 'random' | 'disk' | 'logger'>): Promise<ManagedNode> {
+    const { flags, dataDirectory } = settings
+    const { disk, logger } = ports
+    const node = nodeOptionsOf(flags)
+    const seeds = flags['cluster.join'].split(',').flatMap((seed) => (seed === '' ? [] : parsePeerAddress(seed, '--cluster.join')))
+
+    const file = flags['cluster.secret-file']
+    if (flags['cluster.init'] && !disk.exists(file) && !disk.exists(`${dataDirectory}/promhive/member.json`)) {
+      writeNewSecret(file)
+      logger.info({ file }, 'Wrote a new secret. Other nodes need a copy of this file to join')
+    }
+    const secret = readSecret(file)
+
+    // The storage takes its own lock too late to keep a second NATS server off this directory
+    const directory = `${dataDirectory}/cluster`
+    makeDurableDirectory(disk, directory)
+    const deps = {
+      ...ports,
+      settings,
+      node,
+      seeds,
+      secret,
+      directory,
+      lock: disk.lock(`${directory}/lock`),
+      client: new MemberClient(secret),
+    }
+
+    const start = await firstRoster(deps)
+    const managed = new ManagedNode(start, deps)
+    await managed.#start(start.role)
+    return managed
+  }
+
+  /** The URL of the peer port. */
+  get address(): string {
+    return peerUrl(this.#roster.own)
+  }
+
+  /** To be called when the node has become a member. */
+  attach(membership: NodeMembership, storage: MemberStorage): void {
+    const roster = this.#roster
+    const changes = new ServerChanges({ ...this.#deps, membership, storage, roster, greetings: this.#greetings })
+    this.#member = { membership, storage, changes }
+    roster.setNumber(membership.number)
+    roster.merge(contactsIn(membership.table))
+    membership.onChange(() => roster.merge(contactsIn(membership.table)))
+
+    const { serve } = storage.endpoint('/')
+    this.#port.servePeer = (request, response) => {
+      if (request.headers[lineageHeader] === lineageOf(roster.generation)) serve(request, response)
+      else response.writeHead(409).end()
+    }
+    this.#port.handle('probe', closedPorts)
+    this.#port.handle('introduce', ({ dialed }, from) => {
+      roster.noteOwnHost(dialed)
+      return this.#introduction(membership, from)
+    })
+    this.#poll()
+  }
+
+  /** Adds the state of NATS and `drain --dead` to the API of the hive. */
+  extend(backend: ClusterBackend): ClusterBackend {
+    const { changes } = this.#member!
+    this.#backend = managedBackend(backend, { changes, roster: this.#roster, greetings: this.#greetings, chores: this.#chores })
+    return this.#backend
+  }
+
+  async close(): Promise<void> {
+    this.#stopPolling()
+    this.#roster.onChange = () => {}
+    this.#port.close()
+    await this.#supervisor.close()
+    await this.#deps.client.close()
+    this.#deps.lock.release()
+  }
+
+  async #start(role: Start['role']): Promise<void> {
+    const { disk, directory, clock } = this.#deps
+    if (role !== 'member') this.#roster.save(disk, directory)
+    await this.#listen()
+    // The hive may have changed its servers while this node was down
+    await this.#greet()
+
+    this.#roster.onChange = () => void this.#followRoster()
+    const following = this.#followRoster()
+    await (role === 'member' ? Promise.race([following, clock.sleep(serverWaitMs)]) : following)
+    if (role === 'founder' && this.#supervisor.problem !== '')
+      throw new PromhiveError('UNAVAILABLE', `cannot found a hive: ${this.#supervisor.problem}`)
+
+    this.#stopPolling = every(clock, pollEveryMs, () => this.#poll())
+  }
+
+  #poll(): void {
+    void this.#listen()
+    void this.#saveRoster()
+    const isQuiet = this.#isConnected && this.#member?.changes.progress === null
+    if (!isQuiet || this.#deps.clock.monotonicMs() - this.#greetedMs >= quietGreetingMs) void this.#greet()
+
+    void this.#chores.run('change the NATS servers', () => this.#member?.changes.poll())
+    void this.#chores.run('remove the storage of former NATS servers', () => this.#removeOldStorage(isQuiet))
+  }
+
+  #listen(): Promise<void> {
+    return this.#chores.run('open the peer port', () => this.#port.listen())
+  }
+
+  #saveRoster(): Promise<void> {
+    return this.#chores.run('save the addresses of the hive', () => this.#roster.save(this.#deps.disk, this.#deps.directory))
+  }
+
+  #greet(): Promise<void> {
+    const { others, generation } = this.#roster
+    const table = this.#member?.membership.table
+    // Nodes that a takeover has given up may be alive behind a partition, and have made a takeover of their own
+    const isWanted = ({ node }: Contact): boolean =>
+      table === undefined || !hasLeft(nodeOf(table, node)) || generation.takeovers.at(-1)?.dead.includes(node) === true
+
+    this.#greetedMs = this.#deps.clock.monotonicMs()
+    const seeds = this.#isConnected ? [] : this.#deps.seeds
+    return this.#chores.run('greet the other nodes', () => this.#greetings.exchange(others.filter(isWanted), seeds))
+  }
+
+  #followRoster(): Promise<void> {
+    void this.#saveRoster()
+    this.#onServersChanged()
+    return this.#supervisor.follow(this.#serverPlan())
+  }
+
+  get #otherServers(): Address[] {
+    const { others, generation } = this.#roster
+    return others.filter(({ node }) => runsNats(generation, node)).map(({ host, port }) => ({ host, port }))
+  }
+
+  #serverPlan(): ServerPlan | null {
+    const { generation, own } = this.#roster
+    const server = generation.servers.find(({ node }) => node === own.node)
+    if (server === undefined) return null
+
+    const cluster = generation.servers.length === 1 ? null : { own: { host: own.host, port: own.port }, others: this.#otherServers }
+    return { generationId: generation.id, name: server.name, cluster }
+  }
+
+  #currentServers(): ReturnType<ManagedServers['current']> {
+    const { node, secret, logger } = this.#deps
+    const { generation, own } = this.#roster
+    // A connection to the node's own server survives the loss of any other machine
+    const hosts = [...(runsNats(generation, own.node) ? [locally(node.listen)] : []), ...this.#otherServers]
+    const addresses = hosts.map((host) => printAddress(clientAddress(host)))
+    if (this.#endpoint?.id === generation.id) return { ...this.#endpoint, addresses }
+
+    const servers = generation.servers.map(({ name }) => name).join(', ')
+    logger.info({ generation: generation.number, servers }, 'Using the NATS servers of the hive')
+    this.#endpoint = { id: generation.id, addresses, tls: clientTls(natsCredentials(secret, generation.id)) }
+    return this.#endpoint
+  }
+
+  get #isConnected(): boolean {
+    return this.#member?.membership.isApart === false
+  }
+
+  #greeting(): Greeting {
+    const { own, generation, all } = this.#roster
+    const preparation = this.#member?.changes.preparation ?? null
+    return { node: own.node, generation, contacts: all, preparation, problem: this.#supervisor.problem }
+  }
+
+  async #introduction(membership: NodeMembership, seenAs: string): Promise<Introduction> {
+    const [read] = await Promise.allSettled([membership.refresh()])
+    const { table, number } = membership
+    const report = membership.diskOf(number)
+
+    return {
+      greeting: this.#greeting(),
+      table: utf8Text(encodeTable(table)),
+      hasQuorum: read.status === 'fulfilled' && !membership.isPartitioned,
+      alive: currentNodes(table).flatMap((node) => (membership.isAlive(node.number) ? node.number : [])),
+      hiveName: this.#deps.settings.flags['cluster.hive'],
+      release: buildInfo.version,
+      nowMs: this.#deps.clock.nowMs(),
+      usedBytes: report === undefined ? 0 : usedBytes(report),
+      seenAs,
+    }
+  }
+
+  #removeOldStorage(isQuiet: boolean): void {
+    const nowMs = this.#deps.clock.monotonicMs()
+    if (!isQuiet) this.#unsettledMs = nowMs
+    if (nowMs - this.#unsettledMs < settledMsMin) return
+
+    this.#unsettledMs = nowMs
+    if (this.#backend?.status().settled === true) this.#supervisor.removeOthers(this.#roster.generation.id)
+  }
+}

@@ -1,0 +1,77 @@
+// Sends requests to the peer ports of nodes, with the certificate that the secret gives.
+import { once } from 'node:events'
+import { connect } from 'node:tls'
+import { clientTls, memberName, peerCredentials, type Credentials } from '../../../../cluster/nats/managed/certificates.ts'
+import { lineageHeader, memberPath } from '../../../../protocols/bus/member-messages.ts'
+import type { MemberMessages, MemberRequest, MemberResponse } from '../../../../protocols/bus/member-messages.ts'
+import { decodeFailure } from '../../../../protocols/bus/peer-message.ts'
+import { utf8Bytes, utf8Text } from '../../../base/bytes.ts'
+import { printAddress, type Address } from '../../../model/net/address.ts'
+import type { Http, HttpClient } from '../../../ports/http.ts'
+import { nodeHttp } from '../../../ports/node/http/http.ts'
+
+const responseBytesMax = 64 << 20
+const defaultTimeoutMs = 10_000
+const identifyMs = 5_000
+
+export const peerUrl = (address: Address): string => `https://${printAddress(address)}`
+
+export class MemberClient {
+  readonly credentials: Credentials
+  readonly #client: HttpClient
+
+  constructor(secret: string) {
+    this.credentials = peerCredentials(secret)
+    // Without an environment, no proxy is used
+    const http = nodeHttp({ environment: {}, userAgent: 'promhive' })
+    this.#client = http.client({ followRedirects: false, enableHttp2: false, tls: clientTls(this.credentials) })
+  }
+
+  /** Throws the error of the other node, or that of the connection. */
+  async send<Name extends keyof MemberMessages>(
+    to: Address,
+    name: Name,
+    request: MemberRequest<Name>,
+    timeoutMs = defaultTimeoutMs,
+  ): Promise<MemberResponse<Name>> {
+    const { status, body } = await this.#client.request({
+      method: 'POST',
+      url: peerUrl(to) + memberPath + name,
+      body: utf8Bytes(JSON.stringify(request)),
+      timeoutMs,
+      bodyBytesMax: responseBytesMax,
+      repeatable: true,
+    })
+    if (status !== 200) throw decodeFailure(body)
+    return JSON.parse(utf8Text(body)) as MemberResponse<Name>
+  }
+
+  /** Finds out what listens at an address, by a handshake alone. `ip` is the address that has responded. */
+  async identify({ host, port }: Address): Promise<Readonly<{ kind: 'member' | 'otherSecret' | 'otherProgram'; ip: string }>> {
+    const socket = connect({ host, port, ...this.credentials, servername: memberName, rejectUnauthorized: false }).on('error', () => {})
+    try {
+      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(identifyMs) })
+      const ip = socket.remoteAddress ?? host
+      if (socket.authorized) return { kind: 'member', ip }
+      return { kind: socket.getPeerX509Certificate()?.checkHost(memberName) === undefined ? 'otherProgram' : 'otherSecret', ip }
+    } catch (thrown) {
+      if ((thrown as NodeJS.ErrnoException).code?.startsWith('ERR_SSL_') === true) return { kind: 'otherProgram', ip: host }
+      throw thrown
+    } finally {
+      socket.destroy()
+    }
+  }
+
+  /** The port through which `Peers` sends its requests. */
+  forPeers(lineage: () => string): Http {
+    const client: HttpClient = {
+      request: (request) => this.#client.request({ ...request, headers: { ...request.headers, [lineageHeader]: lineage() } }),
+      close: async () => {},
+    }
+    return { client: () => client }
+  }
+
+  close(): Promise<void> {
+    return this.#client.close()
+  }
+}

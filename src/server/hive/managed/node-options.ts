@@ -1,0 +1,28 @@
+// What the flags say about a node of a hive that manages NATS.
+import { hostname } from 'node:os'
+import { defaultPeerPort, parsePeerAddress } from '../../../../cluster/nats/managed/node-ports.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import type { ServeFlags } from '../../../config/serve-flags.ts'
+import { isWildcard, type Address } from '../../../model/net/address.ts'
+
+export type NodeOptions = Readonly<{
+  name: string
+  listen: Address
+  /** Where others reach the peer port. Null: the node finds that out. */
+  advertised: Address | null
+}>
+
+export type NodeFlags = Pick<ServeFlags, 'cluster.name' | 'cluster.listen-address' | 'cluster.address'>
+
+export function nodeOptionsOf(flags: NodeFlags): NodeOptions {
+  const listen = parsePeerAddress(flags['cluster.listen-address'], '--cluster.listen-address')
+  const advertised = flags['cluster.address'] === '' ? listen : parsePeerAddress(flags['cluster.address'], '--cluster.address', listen.port)
+  if (advertised !== listen && isWildcard(advertised.host))
+    throw new PromhiveError('CONFIG_INVALID', 'cannot use --cluster.address: it must name a host that other nodes can reach')
+
+  return {
+    name: flags['cluster.name'] || (listen.port === defaultPeerPort ? hostname() : `${hostname()}:${listen.port}`),
+    listen,
+    advertised: isWildcard(advertised.host) ? null : advertised,
+  }
+}

@@ -1,0 +1,72 @@
+// The listener for requests of other nodes. TLS refuses every client that lacks the secret, before any HTTP is read.
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { createServer, type Server } from 'node:https'
+import type { Credentials } from '../../../../cluster/nats/managed/certificates.ts'
+import { listenOn } from '../../../../cluster/nats/managed/node-ports.ts'
+import { memberPath, type MemberMessages, type MemberRequest, type MemberResponse } from '../../../../protocols/bus/member-messages.ts'
+import { encodeFailure, peerPath } from '../../../../protocols/bus/peer-message.ts'
+import { readBody } from '../../../api/edge/read-body.ts'
+import { RequestMemory } from '../../../api/edge/request-memory.ts'
+import { utf8Text } from '../../../base/bytes.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import { unmapped, type Address } from '../../../model/net/address.ts'
+
+/** `from` is the IP address of the client. */
+type Handler<Request, Response> = (request: Request, from: string) => Response | Promise<Response>
+
+const requestBytesMax = 1 << 20
+const handshakeTimeout = 10_000
+/** Clients without the secret must not use up the file descriptors that scrapes and notifications need. */
+const connectionsMax = 4096
+
+export class PeerPort {
+  /** Handles the requests of peer-message.ts. */
+  servePeer: RequestListener = (_, response) => void response.writeHead(503).end()
+  readonly #server: Server
+  readonly #address: Address
+  readonly #handlers = new Map<string, Handler<never, unknown>>()
+
+  constructor(address: Address, credentials: Credentials) {
+    this.#address = address
+    const tls = { ...credentials, requestCert: true, rejectUnauthorized: true, minVersion: 'TLSv1.3', handshakeTimeout } as const
+    // Clients close idle connections. If the server did, it could cut off a request that is just being sent
+    const connections = { keepAliveTimeout: 0, keepAlive: true, keepAliveInitialDelay: 60_000 }
+
+    this.#server = createServer({ ...tls, ...connections }, (request, response) => {
+      if (request.url === peerPath) this.servePeer(request, response)
+      else void this.#respond(request, response)
+    })
+    this.#server.maxConnections = connectionsMax
+    // `listen` reports its own errors, and a client whose connection was not accepted tries again
+    this.#server.on('error', () => {})
+  }
+
+  handle<Name extends keyof MemberMessages>(name: Name, handler: Handler<MemberRequest<Name>, MemberResponse<Name>>): void {
+    this.#handlers.set(memberPath + name, handler)
+  }
+
+  /** Does nothing if the port is open already. */
+  async listen(): Promise<void> {
+    if (!this.#server.listening) await listenOn(this.#server, this.#address)
+  }
+
+  close(): void {
+    this.#server.close()
+    this.#server.closeAllConnections()
+  }
+
+  async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    try {
+      const handler = this.#handlers.get(request.url ?? '')
+      if (handler === undefined) throw new PromhiveError('UNAVAILABLE', 'that node is starting')
+
+      const body = await readBody({ raw: request, memory: new RequestMemory() }, requestBytesMax)
+      if (body === null) throw new PromhiveError('TOO_LARGE', 'the request is too large')
+      const text = utf8Text(body.bytes)
+      body.release()
+      response.end(JSON.stringify(await handler(JSON.parse(text) as never, unmapped(request.socket.remoteAddress ?? ''))))
+    } catch (thrown) {
+      response.writeHead(500).end(encodeFailure(thrown))
+    }
+  }
+}

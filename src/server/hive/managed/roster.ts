@@ -1,0 +1,114 @@
+// What a node must know to find its hive without NATS: the current generation, and the addresses of the nodes. It is stored outside
+// ‹data›/promhive, which is emptied when a node brings samples into a hive.
+//
+//   ‹data›/cluster/roster.json   {generation, own, contacts, check}
+import { networkInterfaces } from 'node:os'
+import { parsePeerAddress } from '../../../../cluster/nats/managed/node-ports.ts'
+import type { ClusterTable } from '../../../../protocols/bus/cluster-table.ts'
+import type { Contact } from '../../../../protocols/bus/member-messages.ts'
+import { generationShape, type Generation } from '../../../../protocols/bus/nats-generation.ts'
+import { count, list, object, text } from '../../../base/shape.ts'
+import type { NodeId } from '../../../model/ids.ts'
+import type { Address } from '../../../model/net/address.ts'
+import { isLoopbackUrl } from '../../../model/net/url.ts'
+import type { Disk } from '../../../ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../../../ports/state-file.ts'
+import { peerUrl } from './member-client.ts'
+
+/** `own.node` is 0 until a joining node has its number. */
+export type RosterState = Readonly<{ generation: Generation; own: Contact; contacts: readonly Contact[] }>
+
+const contact = object({ node: count, host: text, port: count, version: count })
+const format: StateFormat<RosterState> = { shape: object({ generation: generationShape, own: contact, contacts: list(contact) }) }
+
+/** Null if the file is missing or damaged. */
+export function readRoster(disk: Disk, directory: string): RosterState | null {
+  const state = readState(disk, `${directory}/roster.json`, format)
+  return typeof state === 'string' ? null : state
+}
+
+/** The table may have outdated addresses, so these have the lowest version. */
+export const contactsIn = ({ nodes }: ClusterTable): Contact[] =>
+  nodes.map(({ number, address }) => ({ ...parsePeerAddress(address, address), node: number, version: 0 }))
+
+const isLoopback = (host: string): boolean => isLoopbackUrl(peerUrl({ host, port: 0 }))
+const isOfThisMachine = (host: string): boolean =>
+  Object.values(networkInterfaces()).some((all) => all?.some((one) => one.address === host))
+const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port
+
+export class Roster {
+  onChange: () => void = () => {}
+  #state: RosterState
+  #saved: RosterState | null = null
+  readonly #isAddressGiven: boolean
+
+  constructor(state: RosterState, listenPort: number, advertised: Address | null) {
+    this.#state = state
+    this.#isAddressGiven = advertised !== null
+    this.#moveTo(advertised ?? { host: state.own.host, port: listenPort })
+  }
+
+  get generation(): Generation {
+    return this.#state.generation
+  }
+
+  get own(): Contact {
+    return this.#state.own
+  }
+
+  get others(): readonly Contact[] {
+    return this.#state.contacts.filter(({ node }) => node !== this.own.node)
+  }
+
+  get all(): readonly Contact[] {
+    return this.own.node === 0 ? this.others : [this.own, ...this.others]
+  }
+
+  adopt(generation: Generation): void {
+    this.#change({ generation })
+  }
+
+  setNumber(node: NodeId): void {
+    this.#change({ own: { ...this.own, node } })
+  }
+
+  /** Keeps the newest address of each node. */
+  merge(contacts: readonly Contact[]): void {
+    const { own } = this
+    // A restored data directory has an older version than the others remember
+    const remembered = contacts.find(({ node }) => node === own.node)
+    if (remembered !== undefined && remembered.version >= own.version && !isSame(remembered, own))
+      this.#change({ own: { ...own, version: remembered.version + 1 } })
+
+    const known = new Map(this.others.map((one) => [one.node, one]))
+    const newer = contacts.filter(({ node, version }) => node !== own.node && version > (known.get(node)?.version ?? -1))
+    for (const one of newer) known.set(one.node, one)
+    if (newer.length > 0) this.#change({ contacts: [...known.values()] })
+  }
+
+  /**
+   * Takes note of a host under which another machine knows this one. The first node learns its address in this way, and so does a machine
+   * that has got a new one. An address that the machine still has is kept, because it may have several.
+   */
+  noteOwnHost(host: string): void {
+    const { host: current, port } = this.own
+    if (this.#isAddressGiven || host === '' || host === current || isLoopback(host)) return
+    if (isLoopback(current) || (isOfThisMachine(host) && !isOfThisMachine(current))) this.#moveTo({ host, port })
+  }
+
+  /** Does nothing if the file is up to date. */
+  save(disk: Disk, directory: string): void {
+    if (this.#saved !== this.#state) writeState(disk, `${directory}/roster.json`, format, this.#state)
+    this.#saved = this.#state
+  }
+
+  #moveTo({ host, port }: Address): void {
+    const { own } = this
+    if (!isSame(own, { host, port })) this.#change({ own: { node: own.node, host, port, version: own.version + 1 } })
+  }
+
+  #change(fields: Partial<RosterState>): void {
+    this.#state = { ...this.#state, ...fields }
+    this.onChange()
+  }
+}

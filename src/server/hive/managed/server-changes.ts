@@ -1,0 +1,193 @@
+// Begins new generations of NATS servers.
+//
+//   after a join or a drain:   the planner writes it to the table ─▶ all stop appending ─▶ all save their records ─▶ they adopt it
+//   by `drain --dead`:         one node writes it to its own copy of the table, and adopts it ─▶ greetings spread it
+//
+// The new servers are empty. The hive then restores its table and begins new logs, as it does whenever NATS has lost its storage.
+import { withDraining } from '../../../../actors/membership/drains.ts'
+import { randomHex } from '../../../../actors/membership/joining.ts'
+import { revisionsAhead } from '../../../../actors/membership/local-table.ts'
+import { isPlanner, plannedRows } from '../../../../actors/membership/membership.ts'
+import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
+import { chooseServers, needsNewServers } from '../../../../cluster/placement/plan-nats.ts'
+import { nodeOf, type ClusterTable } from '../../../../protocols/bus/cluster-table.ts'
+import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
+import { relationOf, runsNats, type Generation } from '../../../../protocols/bus/nats-generation.ts'
+import { currentNodes } from '../../../../protocols/http/node-states.ts'
+import { PromhiveError } from '../../../base/errors.ts'
+import type { NodeId } from '../../../model/ids.ts'
+import type { Clock } from '../../../ports/clock.ts'
+import type { Random } from '../../../ports/random.ts'
+import type { MemberStorage } from '../member-storage.ts'
+import { tableOf } from './admission.ts'
+import type { Greetings } from './greetings.ts'
+import type { MemberClient } from './member-client.ts'
+import type { Roster } from './roster.ts'
+
+export type ChangeDependencies = Readonly<{
+  membership: NodeMembership
+  storage: Pick<MemberStorage, 'saveRecords' | 'isOpen'>
+  roster: Roster
+  greetings: Greetings
+  client: MemberClient
+  clock: Clock
+  random: Random
+}>
+
+type Preparation = { readonly id: string; readonly sinceMs: number; state: 'due' | 'saving' | 'saved' }
+
+/** How long a change waits for nodes to save their records. The old servers may have failed meanwhile. */
+const prepareMsMax = 15_000
+/** The table of a takeover must outrank that of the nodes which were given up, however often these have restored theirs. */
+const takeoverRevisions = 1000 * revisionsAhead
+
+export class ServerChanges {
+  readonly #deps: ChangeDependencies
+  #preparation: Preparation | null = null
+
+  constructor(deps: ChangeDependencies) {
+    this.#deps = deps
+  }
+
+  /** While this is set, the node spools its records. All replicas then end at the same offsets, and none has to be copied again. */
+  get preparation(): Greeting['preparation'] {
+    const next = this.#next
+    return next && { id: next.id, isSaved: this.#preparation?.id === next.id && this.#preparation.state === 'saved' }
+  }
+
+  /** Describes a change that is due or in progress; null if there is none. */
+  get progress(): string | null {
+    const { membership, roster } = this.#deps
+    const { nodes, nats } = membership.table
+    if (nats?.id !== roster.generation.id || membership.here !== undefined)
+      return `NATS is starting on ${(this.#next ?? roster.generation).servers.map(({ name }) => name).join(', ')}`
+    if (!needsNewServers(nodes, nats)) return null
+    if (chooseServers(nodes, nats, this.#isAble) !== null) return 'NATS will move when the copies are complete'
+
+    const unable = nodes.filter(({ number, state }) => state === 'member' && !this.#isAble(number))
+    return `NATS waits for ${unable.map(({ name }) => name).join(', ')} before it moves`
+  }
+
+  /** To be called every second. Throws UNAVAILABLE. */
+  async poll(): Promise<void> {
+    const { membership, storage } = this.#deps
+    const next = this.#next
+    if (!storage.isOpen || membership.fence !== null) return
+
+    if (next !== null) this.#prepare(next)
+    else if (isPlanner(membership) && !membership.isPartitioned && this.#planned(membership.table) !== null)
+      await membership.changeServers((table) => this.#planned(table))
+  }
+
+  /** Drains nodes that are gone for good. If the quorum of NATS is gone with them, new servers start on the remaining nodes. */
+  async drainDead(dead: readonly NodeId[]): Promise<void> {
+    const { membership, roster, greetings } = this.#deps
+    const namesOf = (nodes: readonly NodeId[]): string => nodes.map((node) => nodeOf(membership.table, node)?.name ?? node).join(', ')
+    const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot give up ${namesOf(dead)}: ${why}`)
+
+    await greetings.exchange(roster.others)
+    const responding = dead.filter(this.#responds)
+    if (responding.length > 0) throw refusal(`${namesOf(responding)} still responds. Drain a live node without --dead`)
+
+    const { generation } = roster
+    const missing = generation.servers.map(({ node }) => node).filter((node) => !this.#responds(node))
+    if (!dead.some((node) => runsNats(generation, node)) && 2 * missing.length < generation.servers.length) return membership.drain(dead)
+    if (2 * missing.length < generation.servers.length && (await this.#drainsByTable(dead))) return
+
+    const unnamed = missing.filter((node) => !dead.includes(node))
+    if (unnamed.length > 0)
+      throw refusal(`NATS also runs on ${namesOf(unnamed)}, which does not respond. Bring it back, or name it too if it is gone for good`)
+    const connected = await this.#learnFromOthers()
+    if (connected.length > 0) throw refusal(`NATS still works for ${namesOf(connected)}. Check the network, or run this command there`)
+    if (roster.generation !== generation) throw refusal('NATS has just moved. Run this command again')
+
+    // Nodes that are down must not delay the takeover. When they return, they may cause another change
+    const present = membership.table.nodes.filter(({ number }) => this.#isAble(number))
+    const servers = chooseServers(present, generation, this.#isAble)
+    if (servers === null) throw refusal('no remaining member can run NATS. `promhive cluster status` says why')
+    this.#takeOver(dead, servers)
+  }
+
+  readonly #responds = (node: NodeId): boolean => this.#deps.greetings.of(node) !== undefined
+  readonly #isAble = (node: NodeId): boolean => this.#deps.greetings.of(node)?.problem === ''
+
+  /** The generation that the table announces, until this node has adopted it. */
+  get #next(): Generation | null {
+    const { nats } = this.#deps.membership.table
+    return nats !== undefined && relationOf(nats, this.#deps.roster.generation) === 'newer' ? nats : null
+  }
+
+  /** The generation to write to the table; null if it should stay as it is. */
+  #planned(table: ClusterTable): Pick<ClusterTable, 'nats'> | null {
+    const { membership, roster } = this.#deps
+    const { generation } = roster
+    // The table is new, or was restored by a node that had missed a change
+    if (table.nats === undefined || relationOf(table.nats, generation) === 'older') return { nats: generation }
+    if (table.nats.id !== generation.id || !needsNewServers(table.nodes, generation)) return null
+
+    // The old servers may have the only copy of such a shard's newest records
+    if (table.rows.some(({ ready }) => !ready.some(this.#responds))) return null
+    // A new log would make copies begin again. But with a server missing, the next failure would end the quorum
+    const isCopying = plannedRows(membership, table) !== table.rows || table.rows.some(({ learning }) => learning.some(this.#responds))
+    if (isCopying && generation.servers.every(({ node }) => this.#responds(node))) return null
+
+    const servers = chooseServers(table.nodes, generation, this.#isAble)
+    return servers === null ? null : { nats: this.#successor(servers) }
+  }
+
+  #successor(servers: Generation['servers']): Generation {
+    const { generation } = this.#deps.roster
+    return { ...generation, id: randomHex(this.#deps.random, 8), number: generation.number + 1, servers }
+  }
+
+  #prepare(next: Generation): void {
+    const { membership, storage, roster, greetings, clock } = this.#deps
+    if (this.#preparation?.id !== next.id) this.#preparation = { id: next.id, sinceMs: clock.monotonicMs(), state: 'due' }
+    const preparation = this.#preparation
+
+    const responding = currentNodes(membership.table).flatMap(({ number }) => greetings.of(number) ?? [])
+    const haveStopped = responding.every((greeting) => greeting.preparation?.id === next.id)
+    if (haveStopped && preparation.state === 'due') {
+      preparation.state = 'saving'
+      storage.saveRecords().then(
+        () => (preparation.state = 'saved'),
+        () => (preparation.state = 'due'),
+      )
+    }
+
+    const haveSaved = haveStopped && responding.every((greeting) => greeting.preparation!.isSaved)
+    if (haveSaved || clock.monotonicMs() - preparation.sinceMs > prepareMsMax) roster.adopt(next)
+  }
+
+  /** False if NATS does not work although most servers are there, as when one has died before the streams were created. */
+  async #drainsByTable(dead: readonly NodeId[]): Promise<boolean> {
+    try {
+      await this.#deps.membership.drain(dead)
+      return true
+    } catch (thrown) {
+      if (thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE') return false
+      throw thrown
+    }
+  }
+
+  /** Adopts the newest table of the nodes that respond. Returns those for which NATS works. */
+  async #learnFromOthers(): Promise<NodeId[]> {
+    const { membership, roster, client } = this.#deps
+    const others = roster.others.filter(({ node }) => this.#responds(node))
+    const introductions = await Promise.all(others.map((contact) => client.send(contact, 'introduce', { dialed: contact.host })))
+
+    for (const introduction of introductions) membership.learn(tableOf(introduction))
+    return introductions.filter(({ hasQuorum }) => hasQuorum).map(({ greeting }) => greeting.node)
+  }
+
+  /** The table is saved first, so that the takeover continues after a crash. */
+  #takeOver(dead: readonly NodeId[], servers: Generation['servers']): void {
+    const { membership, roster } = this.#deps
+    const { table } = membership
+    const successor = this.#successor(servers)
+    const nats = { ...successor, takeovers: [...successor.takeovers, { id: successor.id, dead }] }
+
+    membership.learn({ ...table, ...withDraining(table, dead), nats, revision: table.revision + takeoverRevisions })
+    roster.adopt(nats)
+  }
+}
