@@ -114,6 +114,14 @@ case ${0##*/} in
   kill) run_kill "$@" ;;
 esac
 
+# A copy of `shellSettings` in src/cli/allocator.js, which would otherwise start the program a second time
+case ${1:-serve} in serve | try | alertmanager | pushgateway | -*)
+  export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
+  export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"
+  export MALLOC_TRIM_THRESHOLD_="${MALLOC_TRIM_THRESHOLD_:-1048576}"
+  case ${NODE_OPTIONS:-} in *semi?space*) ;; *) export NODE_OPTIONS="--max-semi-space-size=4${NODE_OPTIONS:+ $NODE_OPTIONS}" ;; esac
+esac
+
 [ $# -gt 0 ] || set -- serve
 case $1 in
   -h | --help) ;;

@@ -1,24 +1,60 @@
-// Limits the arenas of glibc's allocator in the servers. By default, each of Node's threads gets one, which keeps what the thread frees.
-// glibc reads the limit only from the environment, when a process starts. The launchers of the package and the image set it; otherwise the
-// process replaces itself with one that has it. This file runs on old versions of Node, so it uses nothing newer than Node 18.
+// The settings with which a server returns the memory of a burst of queries. glibc and V8 read them only when a process starts, so they are
+// in its environment. The launchers of the package and the image set them; otherwise the process replaces itself with one that has them.
+// This file runs on old versions of Node, so it uses nothing newer than Node 18.
 
-/** With a single arena, storage workers would wait for each other. */
-export const arenasMax = '2'
+const allocatorSettings = {
+  // By default, each thread gets an arena, which keeps what the thread frees. With a single one, workers would wait for each other
+  MALLOC_ARENA_MAX: '2',
+  // By default, glibc raises both thresholds as large blocks are freed, and then keeps the memory of such blocks
+  MALLOC_MMAP_THRESHOLD_: '131072',
+  MALLOC_TRIM_THRESHOLD_: '1048576',
+}
+/** Limits the main thread's space for young objects. Other threads have `threadLimits`. */
+const youngSpaceFlag = '--max-semi-space-size=4'
 
 const servers = ['serve', 'try', 'alertmanager', 'pushgateway']
 const restarted = 'PROMHIVE_RESTARTED'
 
+/**
+ * The variables to add to the environment of a command. The user's own settings win.
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {Record<string, string>}
+ */
+export function missingSettings(env, command = 'serve') {
+  if (!servers.includes(command) && !command.startsWith('-')) return {}
+  const missing = Object.fromEntries(Object.entries(allocatorSettings).filter(([name]) => !env[name]))
+  const options = env['NODE_OPTIONS'] ?? ''
+  return /semi.space/.test(options) ? missing : { ...missing, NODE_OPTIONS: `${youngSpaceFlag} ${options}`.trim() }
+}
+
+/** Does the same as `missingSettings` in a shell script whose first argument is the command. image/launcher.sh has a copy. */
+export const shellSettings = [
+  `case \${1:-serve} in ${servers.join(' | ')} | -*)`,
+  ...Object.entries(allocatorSettings).map(([name, value]) => `  export ${name}="\${${name}:-${value}}"`),
+  `  case \${NODE_OPTIONS:-} in *semi?space*) ;; *) export NODE_OPTIONS="${youngSpaceFlag}\${NODE_OPTIONS:+ $NODE_OPTIONS}" ;; esac`,
+  'esac',
+].join('\n')
+
 /** Returns only if this process is to go on. Its id, arguments and standard streams stay the same. */
-export function restartWithFewArenas() {
+export function applyMemorySettings() {
+  restartWithSettings()
+
+  // The main thread's heap has its size now. The flag would override the limits of other threads, and make V8 refuse compiled code
+  const words = [...(process.env['NODE_OPTIONS'] ?? '').split(' '), ...process.execArgv]
+  if (words.findLast((word) => /max.semi.space/.test(word)) === youngSpaceFlag)
+    process.getBuiltinModule('node:v8').setFlagsFromString('--max-semi-space-size=0')
+}
+
+function restartWithSettings() {
   const { env, argv, execArgv, execPath } = process
-  // From version 2.39, glibc removes the limit if the binary of Node has capabilities, such as that for port 443
+  // From version 2.39, glibc removes its settings if the binary of Node has capabilities, such as that for port 443
   if (restarted in env) return void delete env[restarted]
-  const [command = 'serve'] = argv.slice(2)
-  if (process.platform !== 'linux' || 'MALLOC_ARENA_MAX' in env || !(servers.includes(command) || command.startsWith('-'))) return
+  const missing = missingSettings(env, argv[2])
+  if (process.platform !== 'linux' || Object.keys(missing).length === 0) return
   // All other file descriptors would be closed, and a debugger would lose the process
   const hasDescriptors = process.channel !== undefined || 'LISTEN_FDS' in env || argv.some((word) => /\/(dev|proc\/self)\/fd\//.test(word))
   if (hasDescriptors || execArgv.length > 0) return
   // Node's permission model may forbid it
   if (Object.hasOwn(process, 'permission')) return
-  process.execve?.(execPath, [execPath, ...argv.slice(1)], { ...env, MALLOC_ARENA_MAX: arenasMax, [restarted]: '1' })
+  process.execve?.(execPath, [execPath, ...argv.slice(1)], { ...env, ...missing, [restarted]: '1' })
 }

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { arenasMax } from './allocator.js'
+import { missingSettings } from './allocator.js'
 import { hasNodePackage, oldestNode } from './node-version.js'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -44,7 +44,7 @@ export async function runOnNewerNode(isLaunched) {
   // The channel closes when this process is killed, so that the program notices it
   const child = spawn(found, process.argv.slice(1), {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
-    env: { MALLOC_ARENA_MAX: arenasMax, ...process.env, PROMHIVE_LAUNCHED: '1' },
+    env: { ...process.env, ...missingSettings(process.env, process.argv[2]), PROMHIVE_LAUNCHED: '1' },
   })
   // The caller knows only this process, so its signals are passed on
   for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP'])) process.on(signal, () => child.kill(signal))

@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 // The first code of the program. It runs on any version of Node, and checks the version before it loads code that an old Node cannot run.
 // `promhive.ts` is a link to this file.
-import { restartWithFewArenas } from './allocator.js'
+import { applyMemorySettings } from './allocator.js'
 import { isNewEnough } from './node-version.js'
 
-if (isNewEnough(process.versions.node)) restartWithFewArenas()
+if (isNewEnough(process.versions.node)) applyMemorySettings()
 
 // Go programs ignore these signals, which scripts send to rotate logs. Node would open its debugger for SIGUSR1, and end for the others
 for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM']) process.on(signal, () => {})

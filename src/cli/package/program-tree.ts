@@ -1,7 +1,7 @@
 // The files of a self-contained installation: those of `npm pack`, the Node runtime, a launcher and the licences.
 import { cpSync, globSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { arenasMax } from '../allocator.js'
+import { shellSettings } from '../allocator.js'
 import { bundledLicences, licenceOf, licencesFile, manifestOf } from '../build/licences.ts'
 import { releaseInfo } from '../build/release-info.js'
 
@@ -12,7 +12,7 @@ if [ -n "$INVOCATION_ID" ] && { "$home/node" -e 0; [ $? = 133 ]; } </dev/null >/
   echo 'promhive: Node cannot start. Remove MemoryDenyWriteExecute=true from the systemd unit: Node compiles code while it runs.' >&2
   exit 2
 fi
-export MALLOC_ARENA_MAX="\${MALLOC_ARENA_MAX:-${arenasMax}}"
+${shellSettings}
 exec "$home/node" "$home/src/cli/promhive.js" "$@"
 `
 

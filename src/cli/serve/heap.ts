@@ -8,5 +8,5 @@ export function tuneHeap({ limitBytes }: Readonly<{ limitBytes: number }>): void
   setHeapFlags()
   // By default, V8 lets each thread keep more than a hundred megabytes of garbage
   if (limitBytes <= smallLimitBytes) setSmallHeapFlags()
-  limitGarbage(limitBytes, limitBytes <= smallLimitBytes ? growthPercent.small : growthPercent.usual)
+  limitGarbage(limitBytes, growthPercent)
 }

@@ -2,7 +2,7 @@
 const v8Major = parseInt(process.versions.v8, 10)
 
 /** How much a heap may grow between two full collections. V8 would collect that of a quiet process after every few megabytes. */
-export const growthPercent = { usual: 100, small: 50 }
+export const growthPercent = 50
 
 // Flags of V8 for a process that moves much data and keeps much, each with its default value
 const flags = /** @type {const} */ ([
@@ -53,7 +53,7 @@ export const threadLimits = { maxYoungGenerationSizeMb: 24 }
  */
 export function setHeapFlags() {
   for (const [flag] of flags) v8().setFlagsFromString(flag)
-  setGrowth(growthPercent.usual)
+  setGrowth(growthPercent)
   threads().setEnvironmentData('hasHeapFlags', true)
 }
 
@@ -63,7 +63,7 @@ export const isLateThread = () => !threads().isMainThread && threads().getEnviro
 /** Sets flags for a small process. An Alertmanager with ten thousand alerts then needs 200 MiB less. */
 export function setSmallHeapFlags() {
   for (const [flag] of smallFlags) v8().setFlagsFromString(flag)
-  setGrowth(growthPercent.small)
+  setGrowth(growthPercent)
 }
 
 /** To be called first, so that no function is optimized while the program is loaded. */
@@ -103,6 +103,6 @@ export function withoutHeapFlags(task) {
   } finally {
     for (const group of wereSet) for (const [flag] of group) v8().setFlagsFromString(flag)
     // V8 does not tell a flag's value, and garbage-limit.ts may have chosen any
-    for (let percent = 1; percent <= growthPercent.usual && v8().cachedDataVersionTag() !== before; percent++) setGrowth(percent)
+    for (let percent = 1; percent <= growthPercent && v8().cachedDataVersionTag() !== before; percent++) setGrowth(percent)
   }
 }
