@@ -101,12 +101,9 @@ export class StoredRounds {
     let found = await this.#read(matchers, state)
 
     // A selector such as errors{code="500"} is empty until the outage, but other series of its metric show what it will find
-    const name = exactName(matchers)
+    const ofMetric = matchers.filter(({ name }) => [metricNameLabel, 'job', 'instance'].includes(name))
     const isEmpty = found.ours.length + found.theirs.length === 0
-    if (isEmpty && this.#instances.values().some(({ changes }) => changes?.has(name))) {
-      const ofTargets = matchers.filter((one) => [metricNameLabel, 'job', 'instance'].includes(one.name))
-      found = await this.#read(ofTargets, state)
-    }
+    if (isEmpty && exactName(matchers) !== '' && ofMetric.length < matchers.length) found = await this.#read(ofMetric, state)
 
     // The spelling of a bound matters only to a selector that then finds other series
     return matchSeries(found, withFloatBounds)

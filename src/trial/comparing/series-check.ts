@@ -25,7 +25,7 @@ export type SeriesMatch = Sides<readonly CurrentSeries[]> & Readonly<{ common: r
 export const waiting = notCompared('Waits for the series that the trial stores.')
 
 const suspectsMax = 500
-const namesMax = 5
+const namesMax = 3
 /** For a scrape's samples to be stored. */
 const marginMs = 2_000
 
