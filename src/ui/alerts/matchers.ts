@@ -1,4 +1,4 @@
-// Parses matchers as users type them: `{alertname="Down", instance=~"a.*"}`, with or without braces.
+// Parses matchers as users type them: `{alertname="Down", instance=~"a.*"}`, with or without braces, or one on each line.
 
 export type Matcher = Readonly<{ name: string; value: string; isRegex: boolean; isEqual: boolean }>
 
@@ -7,7 +7,7 @@ export function readMatchers(text: string): readonly Matcher[] | null {
   let rest = text.trim().replace(/^\{(.*)\}$/s, '$1').trim() // prettier-ignore
   const matchers: Matcher[] = []
   while (rest !== '') {
-    const found = /^("(?:[^"\\]|\\.)*"|[^\s=!~,"{}]+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|[^\s,"{}]*)\s*(?:,\s*|$)/s.exec(rest)
+    const found = /^("(?:[^"\\]|\\.)*"|[^\s=!~,"{}]+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|[^\s,"{}]*)\s*(?:[,\n]\s*|$)/s.exec(rest)
     if (found === null) return null
     const [whole, name, kind, value] = found as unknown as readonly [string, string, string, string]
     const [plainName, plainValue] = [unquoted(name), unquoted(value)]

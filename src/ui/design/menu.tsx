@@ -24,7 +24,7 @@ export function MenuItems({ children }: { children: ComponentChildren }) {
     items.at(next)?.focus()
   }
   return (
-    <div ref={list} class={styles.items} tabIndex={-1} onKeyDown={move}>
+    <div ref={list} class={styles.items} tabIndex={-1} data-menu onKeyDown={move}>
       {children}
     </div>
   )

@@ -66,7 +66,8 @@ export default function SilencesPage() {
     })
   const isEditing = parameters.has('new') && may('silence')
   const closeForm = (made: string): void => {
-    go('silences')
+    // The back button must not offer to set the same silence again
+    go('silences', new URLSearchParams(), true)
     again()
     if (made !== '') setUndo({ text: 'The silence is set.', run: () => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)) })
   }

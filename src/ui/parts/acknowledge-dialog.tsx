@@ -17,14 +17,20 @@ import { Labels } from '../design/labels.tsx'
 import { Problem } from '../design/notice.tsx'
 import { DialogActions } from '../design/dialog.tsx'
 import { RowDialog } from '../alerts/row-dialog.tsx'
+import { useForm } from '../browser/drafts.ts'
 
 type Props = Readonly<{ alert: Pick<SentAlert, 'fingerprint' | 'labels' | 'startsAt'>; changed: () => void; close: () => void }>
 
 export function AcknowledgeDialog({ alert, changed, close }: Props) {
   const [name, setName] = useState(caller === null ? (remembered('author') ?? '') : caller.name || 'anonymous')
-  const [note, setNote] = useState('')
+  const [{ note }, change, discard] = useForm(`acknowledge ${alert.fingerprint} ${alert.startsAt}`, { note: '' })
   const [problem, setProblem] = useState('')
   const [isSending, setSending] = useState(false)
+  const leave = (): void => {
+    discard()
+    close()
+  }
+
   const send = async (): Promise<void> => {
     setSending(true)
     try {
@@ -33,7 +39,7 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
       const stored = await sendChange<AcknowledgementResponse>('POST', alertmanagerPath(acknowledgementPath(alert.fingerprint)), request)
       changed()
       // The server keeps the first acknowledgement, which this page may not have shown yet
-      if (stored.name === name.trim() && stored.note === note.trim()) return close()
+      if (stored.name === name.trim() && stored.note === note.trim()) return leave()
       setProblem(`${stored.name} has already acknowledged this alert, so your acknowledgement was not saved.`)
     } catch (thrown) {
       setProblem(messageOf(thrown))
@@ -41,7 +47,7 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
     }
   }
   return (
-    <RowDialog title={`Acknowledge ${alert.labels['alertname'] ?? ''}`} close={close}>
+    <RowDialog title={`Acknowledge ${alert.labels['alertname'] ?? ''}`} close={leave}>
       <form
         class="form"
         onSubmit={(event) => {
@@ -66,11 +72,15 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
         </label>
         <label>
           Note (optional)
-          <input value={note} maxLength={acknowledgementLimits.noteLengthMax} onInput={(event) => setNote(event.currentTarget.value)} />
+          <input
+            value={note}
+            maxLength={acknowledgementLimits.noteLengthMax}
+            onInput={(event) => change({ note: event.currentTarget.value })}
+          />
         </label>
         <Problem text={problem} />
         <DialogActions>
-          <Button onClick={close}>Cancel</Button>
+          <Button onClick={leave}>Cancel</Button>
           {/* If the name is known, a phone need not open its keyboard */}
           <Button type="submit" kind="primary" autofocus={name !== ''} disabled={isSending}>
             Acknowledge

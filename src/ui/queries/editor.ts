@@ -1,6 +1,6 @@
 // The editor for PromQL, with colours, completion and error marks. It is larger than the rest of the application, so it is loaded after the
 // first answer has been drawn.
-import { autocompletion, closeBrackets } from '@codemirror/autocomplete'
+import { closeBrackets, closeCompletion } from '@codemirror/autocomplete'
 import {
   history,
   historyKeymap,
@@ -16,6 +16,7 @@ import { EditorView, keymap, placeholder } from '@codemirror/view'
 import { tags } from '@lezer/highlight'
 import { PromQLExtension } from '@prometheus-io/codemirror-promql'
 import { promqlSupport } from './promql-language.ts'
+import { completion } from './completion.ts'
 
 export type EditorDependencies = Readonly<{
   text: string
@@ -113,6 +114,12 @@ export function openEditor(place: HTMLElement, { text, label, hint, changed, run
   // Otherwise it would add a style element, which the policy forbids
   const root = place.shadowRoot ?? place.attachShadow({ mode: 'open' })
   const promql = new PromQLExtension().setComplete({ remote: { apiPrefix: 'api/v1', httpMethod: 'GET', httpErrorHandler: () => {} } })
+  const runQuery = (target: EditorView): boolean => {
+    closeCompletion(target)
+    run()
+    return true
+  }
+
   const view = new EditorView({
     root,
     parent: root,
@@ -121,7 +128,7 @@ export function openEditor(place: HTMLElement, { text, label, hint, changed, run
       extensions: [
         Prec.high(
           keymap.of([
-            { key: 'Enter', run: () => (run(), true) },
+            { key: 'Enter', run: runQuery },
             { key: 'Shift-Enter', run: insertNewlineAndIndent },
             { key: 'Escape', run: () => (cancel(), true) },
           ]),
@@ -135,7 +142,7 @@ export function openEditor(place: HTMLElement, { text, label, hint, changed, run
           { key: 'Alt-ArrowDown', run: moveLineDown },
         ]),
         history(),
-        autocompletion({ icons: false }),
+        completion(),
         closeBrackets(),
         bracketMatching(),
         syntaxHighlighting(colors),

@@ -110,6 +110,9 @@ export function promqlSupport(promql: PromQLExtension): Extension {
   const mistakes = mistakesOf(promql)
   const autocomplete: CompletionSource = async (context) => {
     if (!isOn('completion')) return null
+    // The query may be complete here, and a list of operators would cover its result
+    if (!context.explicit && context.matchBefore(/[)\]}]/) !== null) return null
+
     const found = await complete.promQL(context)
     return found && newerCompletion(found)
   }

@@ -24,6 +24,7 @@ export const keys: readonly (readonly [keys: string, what: string])[] = [
   ['g s', 'silences, or status'],
   ['?', 'this help'],
   ['Enter', 'run the expression; with Shift, a new line'],
+  ['Tab', 'accept the selected suggestion'],
   ['Escape', 'stop the query'],
 ]
 

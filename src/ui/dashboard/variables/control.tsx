@@ -1,6 +1,6 @@
 // The control of a variable: its name and its value, which a popover changes.
 import { ChevronDown, ListFilterPlus, X } from 'lucide'
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
 import { Icon } from '../../design/icon.tsx'
 import { Dropdown } from '../../design/popover.tsx'
@@ -16,14 +16,27 @@ type Props = Readonly<{ held: Held; choose: (values: readonly string[]) => void 
 type LabelledProps = Props & Readonly<{ label: string }>
 
 export function VariableControl({ held, choose }: Props) {
-  const { variable, chosen } = held
+  const { variable } = held
   const label = variable.label || variable.name
   if (variable.kind === 'filters') return <Filters held={held} label={label} choose={choose} />
-  if (variable.kind !== 'text') return <Values held={held} label={label} choose={choose} />
+  if (variable.kind === 'text') return <Text held={held} label={label} choose={choose} />
+  return <Values held={held} label={label} choose={choose} />
+}
+
+function Text({ held, label, choose }: LabelledProps) {
+  /** Kept until Enter or Tab applies it, because each refresh of the dashboard renders this field again. */
+  const [typed, setTyped] = useState<string | null>(null)
+  const applied = held.chosen[0] ?? ''
+  useLayoutEffect(() => setTyped(null), [applied])
+
   return (
     <label class={styles.text}>
       <span class={styles.label}>{label}</span>
-      <input value={chosen[0] ?? ''} onChange={(event) => choose([event.currentTarget.value])} />
+      <input
+        value={typed ?? applied}
+        onInput={(event) => setTyped(event.currentTarget.value)}
+        onChange={(event) => choose([event.currentTarget.value])}
+      />
     </label>
   )
 }

@@ -30,7 +30,7 @@ export function ValueList({ held, label, selected, select, close }: Props) {
     const others = selected.filter((one) => one !== value && one !== allValue)
     select(isSelected(value) ? others : [...others, value])
   }
-  const matching = options.filter(({ text }) => text.toLowerCase().includes(typed.toLowerCase()))
+  const matching = options.filter(({ text }) => text.toLowerCase().includes(typed.trim().toLowerCase()))
   const typedBefore = isAuto
     ? []
     : selected.filter((value) => value !== allValue && value !== '' && !options.some((one) => one.value === value))

@@ -122,6 +122,14 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
   )
 }
 
+/** A line break at the end of a label's value would be hard to see, and no route would match that value. */
+function submitOnEnter(event: KeyboardEvent): void {
+  if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return
+
+  event.preventDefault()
+  document.forms.namedItem('draft')!.requestSubmit()
+}
+
 function PairFields({ what, pairs, set }: { what: 'label' | 'annotation'; pairs: Pairs; set: (pairs: Pairs) => void }) {
   return (
     <fieldset>
@@ -139,6 +147,7 @@ function PairFields({ what, pairs, set }: { what: 'label' | 'annotation'; pairs:
             aria-label={`Value of ${what} ${i + 1}`}
             value={value}
             onInput={(event) => set(pairs.with(i, [name, event.currentTarget.value]))}
+            onKeyDown={what === 'label' ? submitOnEnter : undefined}
           />
           <Button kind="plain" icon={X} label={`Remove ${what} ${i + 1}`} onClick={() => set(pairs.toSpliced(i, 1))} />
         </div>

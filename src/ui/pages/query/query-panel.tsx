@@ -28,6 +28,7 @@ import type { DashboardVariables } from './query-variables.tsx'
 import { Results } from './query-results.tsx'
 import { LoadBoundary, Previous } from '../../parts/load-boundary.tsx'
 import styles from './query-panel.module.css'
+import { isFromHistory } from '../../navigation/address.ts'
 
 const tabs = [
   ['graph', 'Graph', ChartLine],
@@ -182,7 +183,8 @@ function useTypedExpressions(prefix: string, exprs: readonly string[]) {
   useEffect(() => {
     if (known.current === shown) return
     known.current = shown
-    replace(exprs)
+    const unsent = isFromHistory() ? draft(draftKey) : null
+    replace(unsent?.split('\0') ?? exprs)
   }, [shown])
   /** Ends the draft. If the expressions have changed, the caller must write them into the URL. */
   const submit = (): Readonly<{ wanted: readonly string[]; isChanged: boolean }> => {

@@ -49,6 +49,8 @@ export function LabelFilter({ label, selector, variables, filter, set }: Props) 
   ])
   const all = [...chosen.filter((one) => !offered.has(one)).map((one) => [one, one] as const), ...offered]
   const found = loaded.answer === null ? [] : all.filter(([, text]) => matches(search, text))
+  // Enter chooses the first match
+  found.sort(([, a], [, b]) => Number(b === search.trim()) - Number(a === search.trim()))
   const toggle = (pattern: string): void =>
     set(matcherOf(label, chosen.includes(pattern) ? chosen.filter((one) => one !== pattern) : [...chosen, pattern], isEqual))
   return (

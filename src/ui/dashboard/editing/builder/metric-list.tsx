@@ -29,6 +29,8 @@ export function MetricList({ metrics, choose }: Readonly<{ metrics: Metrics; cho
   const [prefix, setPrefix] = useState('')
   const [count, setCount] = useState(itemsStep)
   const found = [...metrics.values()].filter(({ name, help }) => matches(search, `${name} ${help}`))
+  // Enter chooses the first match, which must be the metric whose whole name was typed
+  found.sort((a, b) => Number(b.name === search.trim()) - Number(a.name === search.trim()))
   const groups = Map.groupBy(found, ({ name }) => /^.[^_:.]*/s.exec(name)?.[0] ?? '')
   const isGrouped = search === '' && found.length > ungroupedMax && groups.size > 1
   const items =

@@ -1,0 +1,33 @@
+// Enter both runs a query and accepts the selected suggestion. So a suggestion is selected only while a name is incomplete, or by the
+// arrow keys: after `up` or `sum(up)`, Enter must run the query, however long the user has paused.
+import { acceptCompletion, autocompletion, currentCompletions, setSelectedCompletion, type Completion } from '@codemirror/autocomplete'
+import type { Extension } from '@codemirror/state'
+import { EditorView, keymap, type ViewUpdate } from '@codemirror/view'
+
+const noSelection = -1
+const nameLengthMax = 500
+
+/** @param typed the text before the caret. */
+function needsCompletion(typed: string, suggestions: readonly Completion[]): boolean {
+  const beginsLabelOrValue = /(\{|[=~]\s*["'])$/.test(typed)
+  if (beginsLabelOrValue) return true
+
+  const word = /[\p{L}\d_:.]*$/u.exec(typed)![0]
+  const isName = /^[\p{L}_]/u.test(word)
+  return isName && !suggestions.some(({ label }) => label.length >= word.length && typed.endsWith(label))
+}
+
+function selectFirstIfNeeded({ view, state, startState, docChanged }: ViewUpdate): void {
+  const suggestions = currentCompletions(state)
+  if (suggestions.length === 0 || (!docChanged && suggestions === currentCompletions(startState))) return
+
+  const caret = state.selection.main.head
+  const typed = state.sliceDoc(Math.max(0, caret - nameLengthMax), caret)
+  view.dispatch({ effects: setSelectedCompletion(needsCompletion(typed, suggestions) ? 0 : noSelection) })
+}
+
+export const completion = (): Extension => [
+  autocompletion({ icons: false, selectOnOpen: false }),
+  EditorView.updateListener.of(selectFirstIfNeeded),
+  keymap.of([{ key: 'Tab', run: acceptCompletion }]),
+]
