@@ -186,18 +186,43 @@ export type PanelOptions = Readonly<{
   /** `markdown`, `html` or `code`. */
   mode?: string
   isDonut?: boolean
+  /** `asc` or `desc`; otherwise slices are in the order of the series. */
+  sliceOrder?: string
+  namePlacement?: string
+  /** The file asks for one histogram of all series. */
+  combinesSeries?: boolean
   stacking?: string
   /** The heat map counts values itself instead of displaying buckets of the result. */
   countsItself?: boolean
   yUnit?: string
+  cellUnit?: string
+  cellDecimals?: number
   heatColors?: HeatColors
   search?: string
   tags?: readonly string[]
+  /** For the links in a list of dashboards. */
+  keepsTime?: boolean
+  keepsVariables?: boolean
+  alertList?: AlertListOptions
   showValue?: string
   mergesValues?: boolean
   xField?: string
   /** A bar chart reduces each series to one bar, as old graphs do whose x axis has the series. */
   hasBarPerSeries?: boolean
+}>
+
+export type AlertListOptions = Readonly<{
+  /** A part of the alert's name. */
+  name: string
+  /** Matchers, such as `{team="db"}`. */
+  labels: string
+  states: readonly string[]
+  order: 'name' | 'nameDescending' | 'importance' | 'oldest' | 'newest'
+  /** Only the alerts of this many rules are listed; 0 for all. */
+  rulesMax: number
+  groupBy: readonly string[]
+  /** Shows the number of rules with matching alerts instead of a list. */
+  showsCount: boolean
 }>
 
 export type PanelData = Readonly<{

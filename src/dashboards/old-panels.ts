@@ -15,6 +15,7 @@ export function migratedPanel(panel: Json): Json {
   if (type === 'heatmap' && (!isNew || 'dataFormat' in panel) && !('calculate' in recordOf(panel['options']))) return heatMap(panel)
   if (type === 'grafana-piechart-panel') return pie(panel)
   if (type === 'grafana-polystat-panel') return polygons(panel)
+  if (type === 'alertlist' && Object.keys(options).length === 0) return alertList(panel)
   return panel
 }
 
@@ -316,6 +317,25 @@ function pie(panel: Json): Json {
         showLegend: recordOf(panel['legend'])['show'] !== false,
         placement: panel['legendType'] === 'Right side' ? 'right' : 'bottom',
       },
+    },
+  }
+}
+
+/** Before Grafana 8, the options were beside the title. */
+function alertList(panel: Json): Json {
+  const chosenStates = Object.fromEntries(textsOf(panel['stateFilter']).map((state) => [state, true]))
+  return {
+    ...panel,
+    options: {
+      alertName: panel['nameFilter'],
+      stateFilter: { alerting: false, pending: false, ...chosenStates },
+      sortOrder: panel['sortOrder'],
+      maxItems: panel['limit'],
+      showOptions: panel['show'],
+      dashboardAlerts: panel['onlyAlertsOnDashboard'],
+      dashboardTitle: panel['dashboardFilter'],
+      folderId: panel['folderId'],
+      tags: panel['dashboardTags'],
     },
   }
 }

@@ -7,13 +7,14 @@ import {
   type PanelKind,
   type PanelOptions,
 } from '../../protocols/http/dashboards.ts'
+import { alertListOf } from './alert-list.ts'
 import { conditionOf } from './conditions.ts'
 import { fieldOf, linkOf, overrideOf, unknownMatchers } from './fields.ts'
 import { defined, numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 import { migratedPanel } from './old-panels.ts'
 import { pathOf } from './panel-paths.ts'
 import { queriesOf } from './queries.ts'
-import { unappliedSettings } from './remarks/settings.ts'
+import { unappliedOptions, unappliedSettings } from './remarks/settings.ts'
 import { checkedTransformation } from './remarks/transformations.ts'
 import type { VariableRemarks } from './remarks/variables.ts'
 import type { SourceOf } from './sources.ts'
@@ -86,6 +87,7 @@ export function panelOf(given: Json, { sourceOf, byId, schemaVersion, distinctSo
         ...checked.flatMap((one) => one.remarks),
         ...variableRemarks(JSON.stringify(texts)),
         ...(queries.length > 0 ? unappliedSettings(kind, panel) : []),
+        ...unappliedOptions(kind, options),
         ...ofCondition,
         ...unknownMatchers(recordsOf(config['overrides'])).map((id) => `the override ${id}`),
         ...unsupportedOptions(kind, options, [field, ...overrides.map((one) => one.field)]),
@@ -208,18 +210,24 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
       content: textOf(options['content']) || textOf(panel['content']),
       mode: textOf(options['mode']) || textOf(panel['mode'], 'markdown'),
     }),
-    ...(kind === 'pie' && { isDonut: options['pieType'] === 'donut' }),
+    ...(kind === 'pie' && { isDonut: options['pieType'] === 'donut', sliceOrder: text(options['sort']) }),
+    ...(kind === 'bars' && { namePlacement: text(options['namePlacement']) }),
+    ...(kind === 'histogram' && { combinesSeries: options['combine'] === true || undefined }),
     ...(kind === 'heat' && {
       countsItself: options['calculate'] === true,
       yUnit: text(recordOf(options['yAxis'])['unit']),
+      cellUnit: text(recordOf(options['cellValues'])['unit']),
+      cellDecimals: numberOf(recordOf(options['cellValues'])['decimals']) ?? undefined,
       heatColors: heatColorsOf(recordOf(options['color'])),
     }),
     ...(kind === 'dashboards' && {
       search: text(options['query'] ?? panel['query']),
       tags: textsOf(options['tags'] ?? panel['tags']),
       limit: numberOf(options['maxItems']) ?? undefined,
+      keepsTime: options['keepTime'] === true,
+      keepsVariables: options['includeVars'] === true,
     }),
-    ...(kind === 'alerts' && { search: text(options['alertName'] ?? options['alertInstanceLabelFilter']) }),
+    ...(kind === 'alerts' && { alertList: alertListOf(options) }),
     ...(kind === 'columns' && {
       stacking: text(options['stacking']),
       xField: text(options['xField']),

@@ -2,8 +2,9 @@
 import { dateMath, isDateFormat } from '../../../protocols/http/dashboard-syntax.ts'
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
 import { isSavedSelection, propertiesOf } from '../fields.ts'
-import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
+import { listOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import { anything, off, oneOf, reducer, unsupported, type Rule, type Rules } from './options.ts'
+import { leftOverOptions, panelOptions } from './panel-options.ts'
 
 const among = (rules: Rules): Rules => ({ '*': anything, ...rules })
 
@@ -33,29 +34,20 @@ const ofFields = among({
   }),
 })
 
-const ofSingleValues = { reduceOptions: among({ calcs: reducer }) }
-const ofLegends = { legend: among({ calcs: reducer }) }
 const buckets = among({ value: off, scale: among({ type: oneOf('linear') }) })
 
-const ofKinds: Readonly<Partial<Record<PanelKind, Rules>>> = {
-  graph: { ...ofLegends, xField: oneOf('Time') },
-  columns: ofLegends,
-  stat: ofSingleValues,
-  gauge: ofSingleValues,
-  bars: ofSingleValues,
-  pie: ofSingleValues,
-  table: { footer: among({ reducer }) },
-  histogram: { bucketSize: oneOf(0), bucketCount: off, bucketOffset: oneOf(0) },
-  // By default, Grafana hides cells up to 1e-9, which are the empty ones
-  heat: { filterValues: { le: (value) => (numberOf(value) ?? 0) <= 1e-9, ge: off } },
+/** For all panels, also those without queries. */
+export function unappliedOptions(kind: PanelKind, options: Json): readonly string[] {
+  const rules = panelOptions[kind]
+  return rules === undefined ? [] : unsupported(options, { ...leftOverOptions, ...rules }).map(({ text }) => `the option ${text}`)
 }
 
 export function unappliedSettings(kind: PanelKind, panel: Json): readonly string[] {
-  const [options, config] = [recordOf(panel['options']), recordOf(panel['fieldConfig'])]
+  const options = recordOf(panel['options'])
+  const config = recordOf(panel['fieldConfig'])
   const overrides = recordsOf(config['overrides'])
   const findings = [
     ...unsupported(panel, ofPanels),
-    ...unsupported(options, among(ofKinds[kind] ?? {})),
     ...unsupported(kind === 'heat' && options['calculate'] === true ? options['calculation'] : null, { '*': buckets }, 'calculation'),
     ...unsupported([config['defaults'], ...overrides.map(propertiesOf)], ofFields),
     ...unsupported(overrides, among({ matcher: among({ options: among({ reducer }) }) })),

@@ -9,57 +9,97 @@ import { Labels } from '../../design/labels.tsx'
 import { State } from '../../design/state.tsx'
 import { agoText, alertLink, seriesText } from '../../text.ts'
 import { settlePatterns } from '../patterns/patterns.ts'
-import { matchesAlertFilter } from './alert-filter.ts'
+import { ruleOf, selectAlerts, type Alert } from './alert-filter.ts'
 import { Message } from './message.tsx'
 import styles from './panel-text.module.css'
 import type { PanelProps } from './props.ts'
-import { inExpression } from '../variables/variables.ts'
+import { inExpression, readable } from '../variables/variables.ts'
+import { readMatchers } from '../../alerts/matchers.ts'
+import { followed } from '../links.ts'
 
 const entriesMax = 100
 
 export function AlertsPanel({ panel, scope }: PanelProps) {
   const loaded = useApi<AlertsData>('api/v1/alerts', {}, 30_000)
-  const filter = inExpression(panel.options.search ?? '', scope)
-  const alerts = (loaded.answer?.data.alerts ?? []).filter(({ labels }) => matchesAlertFilter(labels, filter))
+  const written = panel.options.alertList!
+  const options = { ...written, name: readable(written.name, scope), labels: inExpression(written.labels, scope) }
+  const active = loaded.answer?.data.alerts ?? []
+  const alerts = selectAlerts(active, options)
+
   const [, setSettled] = useState(0)
   // A pattern that runs in the worker has its result at the next rendering
   useLayoutEffect(() => void settlePatterns().then((hasRun) => hasRun && setSettled((count) => count + 1)))
+
+  const isKnown = isReliable(loaded) || alerts.length > 0
   return (
     <div class={styles.list} tabIndex={0} role="group" aria-label="Alerts">
-      {isReliable(loaded) && alerts.length === 0 && <Message icon={CircleCheck} title="No alert is active." />}
-      <ul>
-        {alerts.slice(0, entriesMax).map(({ labels, state, activeAt }) => {
-          const { alertname = '', ...rest } = labels
-          return (
-            <li key={seriesText(labels)}>
-              <State of={state === 'firing' ? 'bad' : 'waiting'} isBadge>
-                {state}
-              </State>
-              <a href={alertLink(labels)}>{alertname.slice(0, 200)}</a>
-              <Labels labels={rest} />
-              <span class="quiet push">{agoText(activeAt)}</span>
-            </li>
-          )
-        })}
-      </ul>
-      {alerts.length > entriesMax && <p class="quiet">{alerts.length - entriesMax} more</p>}
+      {readMatchers(options.labels) === null && <p class="quiet small">not shown: the invalid filter {options.labels.slice(0, 200)}</p>}
+      {options.showsCount ? (
+        isKnown && (
+          <b class={styles.count} title="Rules with matching alerts">
+            {new Set(alerts.map(ruleOf)).size}
+          </b>
+        )
+      ) : alerts.length === 0 ? (
+        isKnown && <Message icon={CircleCheck} title={active.length === 0 ? 'No alert is active.' : 'No alert matches.'} />
+      ) : (
+        <AlertGroups alerts={alerts} rulesMax={options.rulesMax} groupBy={options.groupBy} />
+      )}
     </div>
   )
 }
 
-export function DashboardsPanel({ panel }: PanelProps) {
-  const { answer } = useApi<DashboardList>('api/promhive/dashboards')
-  const { search = '', tags = [], limit = 30 } = panel.options
-  const found = (answer?.data.dashboards ?? []).filter(
-    (one) => tags.every((tag) => one.tags.includes(tag)) && one.title.toLowerCase().includes(search.toLowerCase()),
+function AlertGroups({ alerts, rulesMax, groupBy }: Readonly<{ alerts: readonly Alert[]; rulesMax: number; groupBy: readonly string[] }>) {
+  const rules = new Set([...new Set(alerts.map(ruleOf))].slice(0, rulesMax || entriesMax))
+  const listed = alerts.filter((alert) => rules.has(ruleOf(alert))).slice(0, entriesMax)
+  const groups = Map.groupBy(listed, ({ labels }) => groupBy.map((name) => `${name}=${labels[name] ?? ''}`).join(', '))
+
+  return (
+    <>
+      {Array.from(groups, ([heading, members]) => (
+        <ul key={heading}>
+          {heading !== '' && (
+            <li>
+              <b>{heading.slice(0, 200)}</b>
+            </li>
+          )}
+          {members.map((alert) => (
+            <AlertEntry key={seriesText(alert.labels)} alert={alert} />
+          ))}
+        </ul>
+      ))}
+      {alerts.length > listed.length && <p class="quiet">{alerts.length - listed.length} more</p>}
+    </>
   )
+}
+
+const AlertEntry = ({ alert }: Readonly<{ alert: Alert }>) => (
+  <li>
+    <State of={alert.state === 'firing' ? 'bad' : 'waiting'} isBadge>
+      {alert.state}
+    </State>
+    <a href={alertLink(alert.labels)}>{ruleOf(alert).slice(0, 200)}</a>
+    <Labels labels={alert.labels} without={['alertname']} />
+    <span class="quiet push">{agoText(alert.activeAt)}</span>
+  </li>
+)
+
+export function DashboardsPanel({ panel, scope, time }: PanelProps) {
+  const { answer } = useApi<DashboardList>('api/promhive/dashboards')
+  const { search = '', tags = [], limit = 30, keepsTime = false, keepsVariables = false } = panel.options
+  const found = (answer?.data.dashboards ?? []).filter(
+    (one) => tags.every((tag) => one.tags.includes(tag)) && one.title.toLowerCase().includes(readable(search, scope).toLowerCase()),
+  )
+  const linkTo = (uid: string) =>
+    followed({ title: '', url: `d/${encodeURIComponent(uid)}`, tags: [], keepsTime, keepsVariables }, scope, time)
+
   return (
     <div class={styles.list} tabIndex={0} role="group" aria-label="Dashboards">
       <ul>
         {found.slice(0, limit).map(({ uid, title }) => (
           <li key={uid}>
             <Icon of={LayoutDashboard} class="quiet" />
-            <a href={`dashboard?${new URLSearchParams({ uid }).toString()}`}>{title}</a>
+            <a href={linkTo(uid)!.href}>{title}</a>
           </li>
         ))}
       </ul>

@@ -5,7 +5,6 @@ import { allFeatures, parseExpr } from '../../../../src/promql/parse/parse.ts'
 import { selectorsOf } from '../../../../src/promql/parse/edit.ts'
 import { printExpr } from '../../../../src/promql/print.ts'
 import { marksOf } from '../../../../src/ui/dashboard/annotations.ts'
-import { matchesAlertFilter } from '../../../../src/ui/dashboard/panels/alert-filter.ts'
 import { matchersOf, printFilter, readFilter, withMatchers } from '../../../../src/ui/dashboard/variables/filters.ts'
 import { promqlTree } from '../../../support/promql/trees.ts'
 
@@ -61,14 +60,3 @@ it.each([
   expect(marks.map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual(times)
   expect(marks[0].text).toBe('Deploy: 2')
 }) // prettier-ignore
-
-it.each([
-  ['', true],
-  ['down', true],
-  ['job=~"node.*"', true],
-  ['job!~"node.*"', false],
-  ['job=~"node|x"', false],
-  ['job=~"(node\\\\.1|x)", team=""', true],
-])('the filter %j of an alert list matches: %s', (filter, expected) => {
-  expect(matchesAlertFilter({ alertname: 'TargetDown', job: 'node.1' }, filter)).toBe(expected)
-})

@@ -1,0 +1,34 @@
+// Reads the options of a panel that lists alerts.
+import type { AlertListOptions } from '../../protocols/http/dashboards.ts'
+import { numberOf, recordOf, textOf, textsOf, type Json } from './json.ts'
+
+/** By Grafana's numbers. */
+const orders: Readonly<Record<number, AlertListOptions['order']>> = {
+  1: 'name',
+  2: 'nameDescending',
+  3: 'importance',
+  4: 'oldest',
+  5: 'newest',
+}
+
+export function alertListOf(options: Json): AlertListOptions {
+  return {
+    name: textOf(options['alertName']),
+    labels: textOf(options['alertInstanceLabelFilter']),
+    states: statesOf(recordOf(options['stateFilter'])),
+    order: orders[numberOf(options['sortOrder']) ?? 1] ?? 'name',
+    rulesMax: Math.max(0, numberOf(options['maxItems']) ?? 0),
+    groupBy: options['groupMode'] === 'custom' ? textsOf(options['groupBy']) : [],
+    showsCount: options['viewMode'] === 'stat',
+  }
+}
+
+/** Grafana's other states do not occur in the alerts of Prometheus. */
+function statesOf(filter: Json): readonly string[] {
+  // Grafana's earlier alerting says `alerting` for firing, and shows all states if none is chosen
+  const isEarlier = 'alerting' in filter && !('firing' in filter)
+  if (isEarlier && !Object.values(filter).includes(true)) return ['firing', 'pending']
+
+  const chosen: Json = { firing: filter['alerting'], ...filter }
+  return ['firing', 'pending'].filter((state) => chosen[state] !== false)
+}

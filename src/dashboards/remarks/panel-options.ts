@@ -1,0 +1,104 @@
+// The options of each kind of panel, from Grafana's schema. Each one is applied, only cosmetic, or has a rule for the values that need
+// no remark. All others are named, so a new option of Grafana cannot go unnoticed.
+import type { PanelKind } from '../../../protocols/http/dashboards.ts'
+import { numberOf } from '../json.ts'
+import { any, off, oneOf, reducer, type Rules } from './options.ts'
+
+const applied = any
+/** Without these, a panel still shows the same values. */
+const cosmetic = any
+
+const legend: Rules = {
+  ...applied('showLegend', 'show', 'displayMode', 'placement', 'sortBy', 'sortDesc'),
+  ...cosmetic('asTable', 'isVisible', 'limit', 'overflow', 'width', 'values', 'enableFacetedFilter', 'facetedFilterPinned'),
+  calcs: reducer,
+}
+const ofCharts: Rules = { legend, ...cosmetic('tooltip') }
+const ofTimeAxes: Rules = { ...ofCharts, ...cosmetic('annotations'), timezone: oneOf('browser') }
+const ofSingleValues: Rules = {
+  reduceOptions: { ...applied('fields', 'limit', 'values'), calcs: reducer },
+  ...cosmetic('orientation', 'text'),
+}
+const sizes = cosmetic('sizing', 'minVizWidth', 'minVizHeight', 'maxVizHeight')
+const linearScale: Rules = { type: oneOf('linear'), ...cosmetic('log', 'linearThreshold') }
+
+export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
+  graph: { ...ofTimeAxes, ...cosmetic('orientation', 'disableKeyboardEvents'), xField: oneOf('Time'), timeCompare: off },
+  columns: {
+    ...ofCharts,
+    ...applied('orientation', 'showValue', 'stacking', 'xField', 'oldSeriesAxis'),
+    ...cosmetic('barRadius', 'barWidth', 'groupWidth', 'fullHighlight', 'text'),
+    ...cosmetic('xTickLabelMaxLength', 'xTickLabelRotation', 'xTickLabelSpacing'),
+    colorByField: off,
+  },
+  stat: {
+    ...ofSingleValues,
+    ...applied('colorMode', 'graphMode', 'textMode', 'showPercentChange'),
+    ...cosmetic('justifyMode', 'percentChangeColorMode', 'wideLayout'),
+  },
+  gauge: {
+    ...ofSingleValues,
+    ...sizes,
+    ...cosmetic('shape', 'barShape', 'barWidthFactor', 'effects', 'endpointMarker', 'segmentCount', 'segmentSpacing'),
+    ...cosmetic('showThresholdLabels', 'showThresholdMarkers', 'neutral', 'sparkline'),
+    ...applied('textMode'),
+  },
+  bars: { ...ofSingleValues, ...sizes, ...applied('namePlacement'), ...cosmetic('displayMode', 'showUnfilled', 'valueMode', 'legend') },
+  // The list beside a pie always has names, values and percentages
+  pie: { ...ofSingleValues, ...applied('pieType', 'sort'), ...cosmetic('displayLabels', 'legend', 'tooltip') },
+  table: {
+    ...applied('frameIndex', 'showHeader', 'sortBy', 'oldSort'),
+    ...cosmetic('cellHeight', 'maxRowHeight', 'enablePagination', 'pageSize', 'frozenColumns', 'showTypeIcons', 'disableKeyboardEvents'),
+    footer: { ...applied('show', 'fields', 'countRows'), ...cosmetic('enablePagination'), reducer },
+  },
+  // Without `combine`, the panel itself says so if it has counted several series together
+  histogram: { ...ofCharts, ...applied('combine'), bucketSize: oneOf(0), bucketCount: off, bucketOffset: oneOf(0) },
+  timeline: { ...ofTimeAxes, ...applied('mergeValues', 'showValue'), ...cosmetic('alignValue', 'rowHeight', 'colWidth', 'perPage') },
+  heat: {
+    // settings.ts checks `calculation` while it is in use
+    ...applied('calculate', 'calculation', 'cellValues', 'color', 'legend'),
+    ...cosmetic('annotations', 'cellGap', 'cellRadius', 'exemplars', 'selectionMode', 'showValue', 'tooltip'),
+    // By default, Grafana hides cells up to 1e-9, which are the empty ones
+    filterValues: { le: (value) => (numberOf(value) ?? 0) <= 1e-9, ge: off },
+    rowsFrame: { ...cosmetic('value'), layout: oneOf('auto', 'le', 'unknown'), yBucketScale: linearScale },
+    yAxis: {
+      ...applied('unit'),
+      ...cosmetic('decimals', 'reverse', 'axisLabel', 'axisPlacement', 'axisWidth', 'axisSoftMin', 'axisSoftMax'),
+      ...cosmetic('axisBorderShow', 'axisCenteredZero', 'axisColorMode', 'axisGridShow'),
+      scaleDistribution: linearScale,
+      min: oneOf(0, '0'),
+      max: off,
+    },
+  },
+  text: { ...applied('content', 'mode'), ...cosmetic('code'), renderMode: oneOf('once') },
+  dashboards: {
+    ...applied('query', 'tags', 'maxItems', 'keepTime', 'includeVars'),
+    ...cosmetic('showFolderNames', 'showHeadings'),
+    showSearch: oneOf(true),
+    showStarred: off,
+    showRecentlyViewed: off,
+    folderId: oneOf(0),
+    folderUID: off,
+  },
+  // Grafana publishes no schema for this panel. Source: UnifiedAlertListOptions, and the panel of its earlier alerting
+  alerts: {
+    ...applied('alertName', 'alertInstanceLabelFilter', 'stateFilter', 'sortOrder', 'maxItems', 'viewMode', 'groupMode', 'groupBy'),
+    ...cosmetic('showInstances', 'statThresholds'),
+    datasource: (name) => name !== '-- Grafana --',
+    statColorMode: oneOf('none'),
+    statValueMappings: off,
+    showInactiveAlerts: off,
+    dashboardAlerts: off,
+    folder: off,
+    showOptions: oneOf('current'),
+    dashboardTitle: off,
+    folderId: oneOf(0),
+    tags: off,
+  },
+}
+
+/** Files keep the options of a panel's previous kind, and of older versions. Grafana ignores these too. */
+export const leftOverOptions: Rules = {
+  ...Object.fromEntries(Object.values(panelOptions).flatMap((rules) => Object.entries(any(...Object.keys(rules))))),
+  ...any('alertThreshold', 'dataLinks', 'fieldOptions', 'tooltipOptions', 'graph', 'showRowNums'),
+}
