@@ -183,7 +183,7 @@ function panelOf(panel: Panel): Json {
         mappings: Object.entries(texts).map(([value, text]) => ({ type: 'value', options: { [value]: { text } } })),
         thresholds: { mode: 'absolute', steps },
         color: { mode: isGraph ? 'palette-classic' : 'thresholds' },
-        ...(isGraph && { custom }),
+        ...(isGraph && { custom: { ...custom, axisSoftMin: 0 } }),
       },
       overrides: [
         ...(negative === undefined ? [] : [override('byRegexp', negative, 'custom.transform', 'negative-Y')]),

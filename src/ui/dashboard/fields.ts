@@ -129,6 +129,12 @@ export function shownValue(
   return { text: valueText(value, display, kind), color }
 }
 
+/** Whether the file hides this value by its colour, as timelines do with the state "off". */
+export function isTransparent(value: Cell, display: FieldData, range: Range): boolean {
+  const color = mappingFor(value, display.mappings ?? [])?.color || colorFor(amountOf(value, display), display, range, 0, 'light')
+  return /^(transparent|#[\da-f]{6}00|rgba\(.*,\s*0\))$/i.test(color)
+}
+
 export function colorFor(value: Cell, display: FieldData, range: Range, index: number, theme: Theme): string {
   const { colorMode = 'thresholds', color = '' } = display
   if (colorMode === 'fixed' || colorMode === 'shades') return color || 'green'
@@ -174,6 +180,11 @@ export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly It
       return [{ field, frame, display, name, shortName, index: field.kind === 'number' ? index++ : 0 }]
     }),
   )
+}
+
+/** Whether the file names the series. Otherwise its name consists of labels or an expression. */
+export function hasOwnName({ frame, display }: Item, { queries }: PanelData): boolean {
+  return display.displayName !== undefined || queries.some(({ ref, legend }) => ref === frame.ref && legend !== '' && legend !== '__auto')
 }
 
 /** A figure in a legend. */

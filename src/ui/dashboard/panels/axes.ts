@@ -3,16 +3,21 @@ import type uPlot from 'uplot'
 import { axisFont, timeTicks } from '../../graphs/canvas.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { tickSteps } from '../../graphs/ticks.ts'
-import { axisRange, axisTexts, type Lines } from './lines.ts'
+import { axisTexts, type Lines } from './lines.ts'
 import type { Shown } from '../queries.ts'
 import type { PageColors } from '../theme-colors.ts'
 import type { Pointer } from '../../graphs/tooltip-card.tsx'
 
 const axisOf = (colors: PageColors): uPlot.Axis => ({ stroke: colors.quiet, font: axisFont, ticks: { show: false }, gap: 6 })
 
+/** Less would leave nothing between the axes. See also `.frame` in panel-plot.module.css. */
+export const plotHeightPx = (box: HTMLElement): number => Math.max(40, box.clientHeight)
+
 export const valueAxis = (colors: PageColors): uPlot.Axis => ({
   ...axisOf(colors),
   grid: { stroke: colors.rule, width: 1 },
+  // A low graph needs two numbers to have a scale
+  space: (_self, _axis, _min, _max, heightPx) => Math.max(12, Math.min(30, heightPx / 3)),
   size: (_self, texts) => 10 + 6.4 * Math.max(3, largest((texts ?? []).map((text) => text.length))),
 })
 
@@ -24,7 +29,7 @@ export function timeAxis(colors: PageColors, { startMs, endMs, isRelative }: Sho
   return {
     ...axisOf(colors),
     grid: { stroke: colors.rule, width: 1 },
-    space: 70,
+    space: (_self, _axis, _min, _max, widthPx) => (isRecent && widthPx < 200 ? 56 : 70),
     size: isRecent ? 22 : 36,
     values: (...args: Parameters<typeof timeTicks>) => timeTicks(...args).map((text) => (isRecent ? text.split('\n')[0]! : text)),
   }
@@ -62,20 +67,4 @@ export function axesOfLines({ scales }: Lines, colors: PageColors): uPlot.Axis[]
       values: (_self, ticks) => axisTexts(ticks, display),
     }
   })
-}
-
-export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
-  return Object.fromEntries(
-    Array.from(scales, ([name, display]) => {
-      const own = lines.filter(({ scale }) => scale === name)
-      const hasGround = own.some(({ item }) => (item.display.fillOpacity ?? 0) > 0 || item.display.drawStyle === 'bars')
-      const log = display.logBase ?? 0
-      return [
-        name,
-        log > 0
-          ? { distr: 3 as const, log: log === 2 ? (2 as const) : (10 as const) }
-          : { range: (_: uPlot, min: number | null, max: number | null) => axisRange(display, hasGround, min, max) },
-      ]
-    }),
-  )
 }

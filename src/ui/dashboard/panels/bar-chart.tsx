@@ -7,13 +7,13 @@ import type { Pointer } from '../../graphs/tooltip-card.tsx'
 import { later } from '../later.tsx'
 import { usePageColors, type PageColors } from '../theme-colors.ts'
 import { withUnit } from '../units.ts'
-import { axesOfLines, pointerOf, scalesOfLines, valueAxis } from './axes.ts'
+import { axesOfLines, plotHeightPx, pointerOf, valueAxis } from './axes.ts'
 import { barsOf, drawBars, type DrawnBar } from './bar-drawing.ts'
 import { barGroupsOf, type BarGroups } from './bar-groups.ts'
 import { choiceOf } from './data-links.tsx'
 import { TooltipCard } from './later-tooltip.ts'
 import { isBeside, Legend, useOnlyLine } from './legend.tsx'
-import { linesOf, type Line } from './lines.ts'
+import { linesOf, scalesOfLines, type Line } from './lines.ts'
 import styles from './panel-plot.module.css'
 import type { PanelProps } from './props.ts'
 import { drawThresholds } from './thresholds.ts'
@@ -60,7 +60,7 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
   const [pointed, setPointed] = useState<Readonly<{ group: number; pointer: Pointer }> | null>(null)
   useEffect(() => {
     const box = place.current!
-    const heightPx = (): number => Math.max(60, box.clientHeight)
+    const heightPx = (): number => plotHeightPx(box)
     let bars: readonly DrawnBar[] = []
     const draw = (self: uPlot): void => {
       bars = barsOf(self, lines)

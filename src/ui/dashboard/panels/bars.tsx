@@ -1,7 +1,7 @@
 // Draws bars with their names: for the newest values, for the rows of a table, or for a histogram of values.
 import { largest } from '../../graphs/extremes.ts'
 import { palettes, ratios, visible } from '../colors.ts'
-import { rangeOf, shownValue, singlesOf, type Item } from '../fields.ts'
+import { hasOwnName, rangeOf, shownValue, singlesOf, type Item } from '../fields.ts'
 import { choiceOf, Linked, type Linking } from './data-links.tsx'
 import styles from './panel-bars.module.css'
 import type { PanelProps } from './props.ts'
@@ -31,7 +31,7 @@ export function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
             <span class={styles.name} title={name.slice(0, 1000)}>
               {shortName.slice(0, 200)}
             </span>
-            <span class={styles.track}>
+            <span class={styles.track} title={name.slice(0, 1000)}>
               <i style={{ '--share': `${share * 100}%`, background: visible(color, colors.theme, ratios.area) || colors.main }} />
             </span>
             <b>
@@ -50,12 +50,17 @@ export function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
 export default function BarsPanel({ panel, answer, linking, widthPx }: PanelProps) {
   const { singles, count } = singlesOf(panel, answer.frames)
   const isUpright = panel.options.orientation === 'vertical' && singles.length * uprightPxMin <= widthPx
-  return <Bars linking={linking} bars={singles} count={count} isUpright={isUpright} />
+
+  // The only bar needs no name, unless the file gives it one
+  const isUnnamed = singles.length === 1 && panel.options.showsRows !== true && !hasOwnName(singles[0]!.item, panel)
+  const hidesNames = isUnnamed || panel.options.namePlacement === 'hidden'
+  const bars = hidesNames ? singles.map((single) => ({ ...single, shortName: '' })) : singles
+  return <Bars linking={linking} bars={bars} count={count} isUpright={isUpright} />
 }
 
 const spans = 20
 
-export function HistogramPanel({ answer }: PanelProps) {
+export function HistogramPanel({ panel, answer }: PanelProps) {
   const colors = usePageColors()
   const items = answer.items.filter(({ field }) => field.kind === 'number')
   const values = items.flatMap(({ field }) =>
@@ -87,6 +92,7 @@ export function HistogramPanel({ answer }: PanelProps) {
           <span key={text}>{text}</span>
         ))}
       </p>
+      {items.length > 1 && panel.options.combinesSeries !== true && <p>not shown: a histogram for each of the {items.length} series</p>}
     </div>
   )
 }

@@ -38,6 +38,18 @@ export function cellsOf(area: Size, count: number, aspect: number, least: Size):
   return count > 1 ? { ...best, height: Math.max(least.height, best.height) } : best
 }
 
+const compactShare = 0.7
+
+/** Like `cellsOf`, but accepts smaller cells if all of them are then in view. Nobody scrolls within a small panel. */
+export function compactCellsOf(area: Size, count: number, aspect: number, least: Size): ReturnType<typeof cellsOf> {
+  const usual = cellsOf(area, count, aspect, least)
+  const compact = cellsOf(area, count, aspect, { width: least.width * compactShare, height: least.height * compactShare })
+
+  const fits = ({ columns, height }: typeof usual): boolean =>
+    Math.ceil(count / columns) * (Math.floor(height) + cellGapPx) - cellGapPx <= area.height
+  return !fits(usual) && fits(compact) ? compact : usual
+}
+
 /** The height that cells need on a phone, where their panel grows with them. */
 export const stackedHeight = (count: number, columns: number, cellPx: number): string =>
   `${Math.ceil(count / columns) * (cellPx + cellGapPx)}px`
@@ -52,14 +64,19 @@ export function nameWithin(name: string, widthPx: number): string {
   return `${name.slice(0, half)}…${name.slice(-half)}`
 }
 
-const fontSizesPx = [64, 44, 32, 26, 20, 16, 14, 12]
+const fontSizesPx = [64, 44, 32, 26, 20, 16, 14, 12, 10]
 /** Shorter texts get no larger font, so that the numbers of neighbouring panels usually have the same size. */
 const lengthMin = 7
+/** Up to this size, legibility matters more than that. */
+const smallFontPx = 20
 const characterWidth = 0.6
+
+export const textWidthPx = (length: number, fontPx: number): number => fontPx * characterWidth * length
 
 /** The largest of a few font sizes at which a text of this length fits into a cell. */
 export function fontSizeOf({ width, height }: Size, length: number): number {
   const fits = (px: number): boolean =>
-    px * characterWidth * Math.max(lengthMin, length) <= width && px <= Math.max(height * 0.36, Math.min(26, height * 0.75))
+    textWidthPx(px > smallFontPx ? Math.max(lengthMin, length) : length, px) <= width &&
+    px <= Math.max(12, height * 0.36, Math.min(26, height * 0.75))
   return fontSizesPx.find(fits) ?? fontSizesPx.at(-1)!
 }

@@ -2,8 +2,8 @@
 import type { FieldData } from '../../../../protocols/http/dashboards.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { ratios, visible } from '../colors.ts'
-import { shownValue, singlesOf, type Range } from '../fields.ts'
-import { cellsOf, nameWithin, stackedHeight, useSize } from './cells.ts'
+import { shownValue, singlesOf, type Range, type Single } from '../fields.ts'
+import { compactCellsOf, nameWithin, stackedHeight, useSize } from './cells.ts'
 import { choiceOf, Linked } from './data-links.tsx'
 import styles from './panel-values.module.css'
 import { lengthOf, ValueText } from './value-text.tsx'
@@ -16,19 +16,15 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
   const { place, size } = useSize()
   const { singles, count } = singlesOf(panel, answer.frames)
-  // Without a maximum, gauges of the same unit share one scale, so that their arcs can be compared
-  const largestIn = (unit: string | undefined): number =>
-    largest(
-      singles.flatMap(({ value, item }) =>
-        item.display.unit === unit && typeof value === 'number' && Number.isFinite(value) ? [value] : [],
-      ),
-    )
-  const cell = cellsOf(size, singles.length, 1.1, { width: 72, height: 72 })
+  const largestByUnit = scaleEndsOf(singles)
+  const cell = compactCellsOf(size, singles.length, 1.1, { width: 72, height: 72 })
   const style = {
     '--columns': String(cell.columns),
     '--cell': `${Math.floor(cell.height)}px`,
     '--stacked': stackedHeight(singles.length, 3, 88),
   }
+  const { textMode = 'auto' } = panel.options
+  const showsName = textMode === 'auto' ? singles.length > 1 || panel.title === '' : textMode.endsWith('name')
   const painted = (color: string, otherwise: string): string => visible(color, colors.theme, ratios.area) || otherwise
   return (
     <>
@@ -36,7 +32,7 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
         {singles.map(({ name, shortName, value, item }, i) => {
           const display =
             item.display.max === undefined && item.display.unit === 'percentunit' ? { max: 1, min: 0, ...item.display } : item.display
-          const all = { min: display.min ?? 0, max: display.max ?? Math.max(100, largestIn(display.unit)) }
+          const all = { min: display.min ?? 0, max: display.max ?? Math.max(100, largestByUnit.get(display.unit)!) }
           const { text, color } = shownValue(value, display, all, item.index, colors.theme, 1)
           const share = typeof value === 'number' && Number.isFinite(value) ? (value - all.min) / (all.max - all.min || 1) : 0
           return (
@@ -49,13 +45,13 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
                     <path key={at} d={arc(from, to, 48)} stroke={painted(own, colors.rule)} stroke-width="1.5" />
                   ))}
                 </svg>
-                <b title={text}>
+                <b title={text} data-words={/^\D+ /.test(text) || undefined}>
                   <Linked choice={choiceOf(item, value)} linking={linking}>
                     <ValueText text={text} />
                   </Linked>
                 </b>
               </div>
-              {(singles.length > 1 || panel.title === '') && (
+              {showsName && (
                 <span class={styles.name} title={name.slice(0, 1000)}>
                   {nameWithin(shortName, cell.width)}
                 </span>
@@ -67,6 +63,19 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
       {count > singles.length && <p class={styles.more}>{count - singles.length} more</p>}
     </>
   )
+}
+
+/**
+ * Without a maximum, gauges of the same unit share one scale, so that their arcs can be compared. It ends at the peak of the time
+ * range: with the present value, a single gauge would always be full.
+ */
+function scaleEndsOf(singles: readonly Single[]): ReadonlyMap<string | undefined, number> {
+  const ends = new Map<string | undefined, number>()
+  for (const { value, item } of singles) {
+    const numbers = [value, ...item.field.values].filter((one): one is number => Number.isFinite(one))
+    ends.set(item.display.unit, Math.max(ends.get(item.display.unit) ?? 0, largest(numbers)))
+  }
+  return ends
 }
 
 function arc(from: number, to: number, radius: number): string {

@@ -3,12 +3,12 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot, { type AlignedData } from 'uplot'
 import { timeText } from '../../text.ts'
 import { fitted, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
-import { axesOfLines, pointerOf, scalesOfLines, sharedCursor, timeAxis } from './axes.ts'
+import { axesOfLines, plotHeightPx, pointerOf, sharedCursor, timeAxis } from './axes.ts'
 import { choiceOf } from './data-links.tsx'
 import { Exemplars, type ExemplarPlace } from './exemplars.tsx'
 import { TooltipCard } from './later-tooltip.ts'
 import { isBeside, Legend, useOnlyLine } from './legend.tsx'
-import { linesOf, type Line, type Lines } from './lines.ts'
+import { linesOf, scalesOfLines, type Line, type Lines } from './lines.ts'
 import { drawMarks, type Mark } from '../marks.ts'
 import styles from './panel-plot.module.css'
 import type { Pointer } from '../../graphs/tooltip-card.tsx'
@@ -20,7 +20,7 @@ import { valueText } from '../fields.ts'
 /** `at` is the index of the time under the pointer, and `near` that of the nearest line. */
 type Pointed = Readonly<{ at: number; near: number | null; pointer: Pointer }>
 
-const spreadOf = (count: number): number => (count > 50 ? 0.6 : 1)
+const spreadOf = (count: number): number => (count > 50 ? 0.6 : 0.8)
 
 export default function GraphPanel({ panel, answer, shown, zoom, marks, linking, widthPx }: PanelProps) {
   const colors = usePageColors()
@@ -38,7 +38,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
   useEffect(() => {
     const box = place.current
     if (box === null) return
-    const size = { width: box.clientWidth, height: Math.max(60, box.clientHeight) }
+    const size = { width: box.clientWidth, height: plotHeightPx(box) }
     const made = new uPlot(
       { ...size, ...optionsOf(drawn, shown, colors, () => latest.current.marks) },
       [times, ...lines.map(({ column }) => column)] as unknown as AlignedData,
@@ -64,7 +64,7 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
     if (answer.requests.some(({ query }) => query.showsExemplars))
       made.hooks.draw!.push(() => setExemplarPlace(exemplarPlaceIn(made, lines)))
     made.hooks.setSelect = zoomBy((startMs, endMs) => latest.current.zoom(startMs, endMs))
-    const end = fitted(made, box, () => Math.max(60, box.clientHeight))
+    const end = fitted(made, box, () => plotHeightPx(box))
     plot.current = made
     if (pointer.current !== null) made.setCursor(pointer.current)
     return () => {

@@ -4,7 +4,7 @@ import uPlot from 'uplot'
 import { largest } from '../../graphs/extremes.ts'
 import { drawCells, fitted, inChosenZone, zoomBy } from '../../graphs/canvas.ts'
 import { timeText } from '../../text.ts'
-import { pointerOf, sharedCursor, timeAxis, valueAxis } from './axes.ts'
+import { plotHeightPx, pointerOf, sharedCursor, timeAxis, valueAxis } from './axes.ts'
 import { Exemplars, type ExemplarPlace } from './exemplars.tsx'
 import { useHeatScale } from './heat-colors.ts'
 import { heatOf } from './heat-rows.ts'
@@ -23,7 +23,8 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
   const { times, rows, edges } = useMemo(() => heatOf({ panel, answer }), [answer])
   const [pointed, setPointed] = useState<Readonly<{ at: number; row: number; pointer: Pointer }> | null>(null)
   const [exemplarPlace, setExemplarPlace] = useState<ExemplarPlace | null>(null)
-  const { heatColors = {}, legend } = panel.options
+  const { heatColors = {}, legend, cellUnit = 'short', cellDecimals } = panel.options
+  const cellText = (value: number): string => withUnit(value, cellUnit, cellDecimals)
   const scale = useHeatScale(heatColors, colors)
   const least = heatColors.min ?? 0
   const most = heatColors.max ?? Math.max(least, largest(rows.map(({ counts }) => largest(counts))))
@@ -41,7 +42,7 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
     const plot = new uPlot(
       {
         width: box.clientWidth,
-        height: Math.max(60, box.clientHeight),
+        height: plotHeightPx(box),
         legend: { show: false },
         padding: [8, 8, 0, 0],
         cursor: { ...sharedCursor(), points: { show: false } },
@@ -77,7 +78,7 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
       const topPx = (value: number): number => plot.valToPos(edges.filter((edge) => edge < value).length + 0.5, 'y')
       plot.hooks.draw!.push(() => setExemplarPlace({ plot, locate: () => ({ color: 'var(--ink)', display, topPx }) }))
     }
-    return fitted(plot, box, () => Math.max(60, box.clientHeight))
+    return fitted(plot, box, () => plotHeightPx(box))
   }, [times, rows, shown.startMs, shown.endMs, colors, scale])
   if (rows.length === 0) return <Message title="No numbers" />
   const stops = Array.from({ length: 17 }, (_, i) => scale(i / 16))
@@ -95,14 +96,13 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
         <TooltipCard
           pointer={pointed.pointer}
           title={timeText(times[pointed.at]! * 1000)}
-          rows={[{ color: scale(shareOf(count)), name: row!.name, value: withUnit(count, 'short') }]}
+          rows={[{ color: scale(shareOf(count)), name: row!.name, value: cellText(count) }]}
         />
       )}
       <Exemplars requests={answer.requests} place={exemplarPlace} linking={linking} />
       {legend?.isShown !== false && (
         <p class={styles.scale}>
-          {withUnit(least, 'short')} <i style={{ backgroundImage: `linear-gradient(to right, ${stops.join(', ')})` }} />{' '}
-          {withUnit(most, 'short')}
+          {cellText(least)} <i style={{ backgroundImage: `linear-gradient(to right, ${stops.join(', ')})` }} /> {cellText(most)}
         </p>
       )}
     </div>

@@ -1,4 +1,5 @@
 // Converts series to columns for uPlot: negated or stacked if wanted, each with the scale for its unit.
+import type uPlot from 'uplot'
 import type { FieldData } from '../../../../protocols/http/dashboards.ts'
 import { largest, smallest } from '../../graphs/extremes.ts'
 import { durationTicks } from '../../graphs/ticks.ts'
@@ -87,6 +88,23 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
     lines.push({ item, color: color || '#888888', values, column, scale, below })
   }
   return { times: times.map((ms) => ms / 1000), lines, scales }
+}
+
+export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
+  return Object.fromEntries(
+    Array.from(scales, ([name, display]) => {
+      const own = lines.filter(({ scale }) => scale === name)
+      // Bars and stacks are compared by their heights. A line from 66,600 to 67,000 would look flat above zero
+      const hasGround = own.some(({ item, below }) => below >= 0 || item.display.drawStyle === 'bars')
+      const log = display.logBase ?? 0
+      return [
+        name,
+        log > 0
+          ? { distr: 3 as const, log: log === 2 ? (2 as const) : (10 as const) }
+          : { range: (_: uPlot, min: number | null, max: number | null) => axisRange(display, hasGround, min, max) },
+      ]
+    }),
+  )
 }
 
 /** The range of an axis: with some space around the lines, beginning at zero if they are near it, and within the limits of the file. */

@@ -1,14 +1,13 @@
 // What a panel shows in place of data. Unlike the empty state of a page, it must fit into any size.
 import type { IconNode } from 'lucide'
-import type { ComponentChildren } from 'preact'
 import { Icon } from '../../design/icon.tsx'
 import styles from './panel-frame.module.css'
 
-type Props = Readonly<{ icon?: IconNode; title?: string; children?: ComponentChildren }>
+type Props = Readonly<{ icon?: IconNode; title?: string; children?: string | null }>
 
 export const Message = ({ icon, title, children }: Props) => (
   // A long explanation in a small panel can only be scrolled by keys if it takes the focus
-  <div class={styles.message} tabIndex={children ? 0 : undefined}>
+  <div class={styles.message} tabIndex={children ? 0 : undefined} title={children ?? undefined}>
     {icon && <Icon of={icon} />}
     {title !== undefined && <b>{title}</b>}
     {children && <span>{children}</span>}

@@ -78,6 +78,7 @@ export function Panel(props: Props) {
   const found = hasNoQueries(panel.kind) ? nothing : loaded.answer
   const happened = marksFor(marks, found?.requests ?? [], panel.kind)
   const allMarks = useMarksOfPanel(annotations, panel.id, happened.marks)
+  const needsHeader = title.trim() !== '' || isAlone || Boolean(props.tools) || (found?.gaps.length ?? 0) > 0
   const [x, y, width, height] = place
   const style = { '--x': String(x + 1), '--y': String(y + 1), '--w': String(width), '--h': String(height) }
   return (
@@ -87,6 +88,7 @@ export function Panel(props: Props) {
       data-panel={panel.kind}
       data-small={(['stat', 'gauge'].includes(panel.kind) && width <= smallColumnsMax) || undefined}
       data-narrow={(width <= 3 && !isAlone && pageWidthPx >= narrowPx) || undefined}
+      data-untitled={!needsHeader || undefined}
       data-away={!isInView || undefined}
       data-transparent={panel.isTransparent || undefined}
       data-alone={isAlone || undefined}
@@ -100,6 +102,7 @@ export function Panel(props: Props) {
         <Hints
           description={readable(panel.description, scope)}
           ownTime={hasOwnTime ? own : null}
+          ownTimeText={width > 3 ? readable(timeOverrideText(panel), scope) : ''}
           unmarked={happened.count}
           gaps={found?.gaps ?? []}
         />
@@ -177,17 +180,23 @@ export function Panel(props: Props) {
   )
 }
 
+/** Such as `24h`, or `24h −1w` with a shift. */
+const timeOverrideText = ({ timeFrom, timeShift }: PanelProps['panel']): string =>
+  timeShift === '' ? timeFrom : `${timeFrom} −${timeShift}`.trim()
+
 type HintsProps = Readonly<{
   description: string
   /** Null if the panel has the range of the page. */
   ownTime: Shown | null
+  /** Stands beside the icon; '' if there is no room. */
+  ownTimeText: string
   /** The number of events, if they are too many to mark. */
   unmarked: number
   gaps: readonly string[]
 }>
 
 /** Buttons beside the title, each of which opens a note. */
-const Hints = ({ description, ownTime, unmarked, gaps }: HintsProps) => (
+const Hints = ({ description, ownTime, ownTimeText: caption, unmarked, gaps }: HintsProps) => (
   <>
     {description !== '' && <Hint icon={Info} label="About this panel" text={description} />}
     {ownTime !== null && (
@@ -195,6 +204,7 @@ const Hints = ({ description, ownTime, unmarked, gaps }: HintsProps) => (
         icon={History}
         label="Time override"
         text={`This panel shows ${timeText(ownTime.startMs)} to ${timeText(ownTime.endMs)}.`}
+        caption={caption}
         isProminent
       />
     )}
@@ -218,13 +228,21 @@ const Hints = ({ description, ownTime, unmarked, gaps }: HintsProps) => (
   </>
 )
 
-type HintProps = Readonly<{ icon: IconNode; label: string; text: string; isProminent?: boolean }>
+type HintProps = Readonly<{ icon: IconNode; label: string; text: string; caption?: string; isProminent?: boolean }>
 
-const Hint = ({ icon, label, text, isProminent = false }: HintProps) => (
+const Hint = ({ icon, label, text, caption, isProminent = false }: HintProps) => (
   <Dropdown
     label={label}
+    text={caption || undefined}
     class={styles.note}
-    button={{ kind: 'plain', isSmall: true, icon, title: text.slice(0, 500), class: isProminent ? styles.prominent : styles.hint }}
+    button={{
+      kind: 'plain',
+      isSmall: true,
+      icon,
+      'aria-label': label,
+      title: text.slice(0, 500),
+      class: isProminent ? styles.prominent : styles.hint,
+    }}
   >
     {() => <span role="note">{text.slice(0, 2000)}</span>}
   </Dropdown>

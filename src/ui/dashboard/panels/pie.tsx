@@ -6,7 +6,10 @@ import styles from './panel-pie.module.css'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 
-export default function PiePanel({ panel, answer, linking }: PanelProps) {
+/** In a narrower panel, a list beside the pie would have no room for names. */
+const besidePxMin = 250
+
+export default function PiePanel({ panel, answer, linking, widthPx }: PanelProps) {
   const colors = usePageColors()
   const { singles, count, total } = singlesOf(panel, answer.frames)
   const slices = singles.flatMap(({ name, shortName, value, item }, i) => {
@@ -15,9 +18,13 @@ export default function PiePanel({ panel, answer, linking }: PanelProps) {
     const { text, color } = shownValue(value, display, { min: 0, max: 100 }, i, colors.theme, 1)
     return [{ name, shortName, value, item, text, color: visible(color, colors.theme, ratios.area) || colors.main }]
   })
+  const { sliceOrder } = panel.options
+  if (sliceOrder === 'asc') slices.sort((a, b) => a.value - b.value)
+  if (sliceOrder === 'desc') slices.sort((a, b) => b.value - a.value)
+
   let from = 0
   return (
-    <div class={styles.pie}>
+    <div class={styles.pie} data-stacked={widthPx < besidePxMin || undefined}>
       <svg viewBox="-50 -50 100 100" aria-hidden="true">
         {slices.map(({ value, color, name, text }, i) => {
           const start = from

@@ -2,9 +2,9 @@
 import { Link } from 'lucide'
 import { Icon } from '../../design/icon.tsx'
 import { largest } from '../../graphs/extremes.ts'
-import { rangesOf, shownValue, singlesOf } from '../fields.ts'
+import { hasOwnName, rangesOf, shownValue, singlesOf } from '../fields.ts'
 import { inkOn, ratios, visible } from '../colors.ts'
-import { cellsOf, fontSizeOf, nameWithin, stackedHeight, useSize } from './cells.ts'
+import { compactCellsOf, fontSizeOf, nameWithin, stackedHeight, textWidthPx, useSize } from './cells.ts'
 import { choiceOf, Linked } from './data-links.tsx'
 import styles from './panel-values.module.css'
 import type { PanelProps } from './props.ts'
@@ -16,6 +16,8 @@ import { lengthOf, ValueText } from './value-text.tsx'
 /** From this size on, bold text needs less contrast, and so keeps a brighter colour. */
 const largeTextPx = 20
 const namePx = 18
+/** What a name above a value needs. */
+const namedCell = { width: 72, height: 44 }
 
 export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()
@@ -23,7 +25,9 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const { singles, count } = singlesOf(panel, answer.frames)
   const { orientation, colorMode = 'value', graphMode = 'area', textMode = 'auto', showsChange = false } = panel.options
   const isFilled = colorMode.startsWith('background')
-  const showsName = textMode === 'value_and_name' || (textMode === 'auto' && (singles.length > 1 || panel.field.displayName !== undefined))
+  const needsName =
+    singles.length > 1 || panel.field.displayName !== undefined || (panel.title === '' && hasOwnName(singles[0]!.item, panel))
+  const showsName = textMode === 'value_and_name' || (textMode === 'auto' && needsName)
   const rangeOf = rangesOf(answer.items)
   const stats = singles.map((single) => {
     const { value, item } = single
@@ -32,12 +36,17 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
     return { ...single, text: large.slice(0, 300), color: colorMode === 'none' ? '' : color }
   })
   // In a list, each name stands beside its value
-  const isList = orientation === 'horizontal' && showsName && stats.length > 1
-  const cell = cellsOf(size, stats.length, 2.2, { width: isList ? Infinity : 72, height: showsName && !isList ? 44 : 24 })
+  const isList =
+    showsName && (stats.length > 1 ? orientation === 'horizontal' : size.height < namedCell.height && size.width > 2 * namedCell.width)
+  const cell = compactCellsOf(size, stats.length, 2.2, {
+    width: isList ? Infinity : namedCell.width,
+    height: showsName && !isList ? namedCell.height : 24,
+  })
   const room = isList
     ? { ...cell, width: cell.width / 2 }
     : { width: cell.width - (isFilled ? 8 : 0), height: cell.height - (Number(showsName) + Number(showsChange)) * namePx }
   const fontPx = fontSizeOf(room, largest(stats.map(({ text }) => lengthOf(text))))
+  const isTiny = cell.width < namedCell.width
   const isScrolled =
     size.height > 0 && stats.length > cell.columns && (Math.ceil(stats.length / cell.columns) - 0.5) * cell.height > size.height
   const style = {
@@ -58,11 +67,13 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
               style={hasGround ? { background: color, color: inkOn(color) } : {}}
               data-value
               data-filled={hasGround || undefined}
+              data-tiny={isTiny || undefined}
+              data-wrapped={(textWidthPx(lengthOf(text), fontPx) > room.width && room.height > 2.3 * fontPx) || undefined}
               data-list={isList || undefined}
             >
               {showsName && (
                 <span class={styles.name} title={name.slice(0, 1000)}>
-                  {nameWithin(shortName, room.width)}
+                  {isTiny ? shortName.slice(0, 200) : nameWithin(shortName, room.width)}
                 </span>
               )}
               <b style={{ fontSize: `${fontPx}px`, color: hasGround ? '' : ink }} title={text}>

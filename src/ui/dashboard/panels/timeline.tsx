@@ -1,7 +1,7 @@
 // Shows states over time, with a row for each series. Consecutive values that look the same become one field.
 import { useMemo, useState } from 'preact/hooks'
 import { inkOn, type Theme } from '../colors.ts'
-import { rangeOf, shownValue, type Item } from '../fields.ts'
+import { isTransparent, rangeOf, shownValue, type Item } from '../fields.ts'
 import styles from './panel-timeline.module.css'
 import { TooltipCard, type Pointer } from '../../graphs/tooltip-card.tsx'
 import type { PanelProps } from './props.ts'
@@ -49,7 +49,7 @@ export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelPr
                     left: `${share(fromMs)}%`,
                     width: `${width}%`,
                     background: color || colors.main,
-                    color: inkOn(color || colors.main),
+                    color: color === 'transparent' ? colors.quiet : inkOn(color || colors.main),
                   }}
                   onPointerMove={({ clientX: x, clientY: y }) => setPointed({ name: item.shortName, span, pointer: { x, y } })}
                 >
@@ -86,7 +86,8 @@ function spansOf(item: Item, merges: boolean, theme: Theme): readonly Span[] {
   for (const [i, value] of field.values.entries()) {
     if (value === null) continue
     const ms = Number(times[i])
-    const { text, color } = shownValue(value, display, range, index, theme, 1)
+    const { text, color: opaque } = shownValue(value, display, range, index, theme, 1)
+    const color = isTransparent(value, display, range) ? 'transparent' : opaque
     const last = spans.at(-1)
     if (last !== undefined && merges && last.text === text && last.color === color && ms - last.toMs <= stepMs / 2) last.toMs = ms + stepMs
     else spans.push({ text, color, fromMs: ms, toMs: ms + (stepMs || 1) })
