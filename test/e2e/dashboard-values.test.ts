@@ -19,7 +19,7 @@ const sites = Object.fromEntries(Array.from({ length: 26 }, (_, i) => [`s${i + 1
 /** The range ends on 1 April at 05:00 in Tokyo, when it is still March in UTC. */
 const cases = [
   ['the month in the zone of the file', stat('vector(${__to:date:M})'), /^4$/],
-  ['the end of yesterday', stat('time() * 1000', { timeShift: '1d/d', ...withDefaults({ unit: 'dateTimeAsIso' }) }), /^2026-03-31 23:59:59$/],
+  ['the end of yesterday', stat('time() * 1000', { timeShift: '1d/d', ...withDefaults({ unit: 'dateTimeAsIso' }) }), /^−1d\/d 2026-03-31 23:59:59$/],
   ['daily steps at local midnight', stat('hour()', { interval: '1d' }, { instant: false }), /^15$/],
   ['the last sample of an ended series', stat('day_of_month() < 31', { options: { reduceOptions: { calcs: ['last'] }, showPercentChange: true } }, { instant: false }), /^30 \+3.45%$/],
   ['a mapping of no data', stat('gone', downIfEmpty), /^DOWN$/],

@@ -2,7 +2,7 @@
 // no remark. All others are named, so a new option of Grafana cannot go unnoticed.
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
 import { numberOf } from '../json.ts'
-import { any, off, oneOf, reducer, type Rules } from './options.ts'
+import { any, anything, off, oneOf, reducer, type Rules } from './options.ts'
 
 const applied = any
 /** Without these, a panel still shows the same values. */
@@ -99,6 +99,6 @@ export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
 
 /** Files keep the options of a panel's previous kind, and of older versions. Grafana ignores these too. */
 export const leftOverOptions: Rules = {
-  ...Object.fromEntries(Object.values(panelOptions).flatMap((rules) => Object.entries(any(...Object.keys(rules))))),
+  ...Object.fromEntries(Object.values(panelOptions).flatMap((rules) => Object.keys(rules).map((name) => [name, anything]))),
   ...any('alertThreshold', 'dataLinks', 'fieldOptions', 'tooltipOptions', 'graph', 'showRowNums'),
 }

@@ -39,6 +39,8 @@ export function cellsOf(area: Size, count: number, aspect: number, least: Size):
 }
 
 const compactShare = 0.7
+/** More values are usually those of machines, whose names need the usual width. */
+const compactCountMax = 6
 
 /** Like `cellsOf`, but accepts smaller cells if all of them are then in view. Nobody scrolls within a small panel. */
 export function compactCellsOf(area: Size, count: number, aspect: number, least: Size): ReturnType<typeof cellsOf> {
@@ -47,7 +49,7 @@ export function compactCellsOf(area: Size, count: number, aspect: number, least:
 
   const fits = ({ columns, height }: typeof usual): boolean =>
     Math.ceil(count / columns) * (Math.floor(height) + cellGapPx) - cellGapPx <= area.height
-  return !fits(usual) && fits(compact) ? compact : usual
+  return count <= compactCountMax && !fits(usual) && fits(compact) ? compact : usual
 }
 
 /** The height that cells need on a phone, where their panel grows with them. */

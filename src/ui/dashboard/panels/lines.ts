@@ -108,7 +108,7 @@ export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
 }
 
 /** The range of an axis: with some space around the lines, beginning at zero if they are near it, and within the limits of the file. */
-export function axisRange(display: FieldData, hasGround: boolean, min: number | null, max: number | null): [number, number] {
+function axisRange(display: FieldData, hasGround: boolean, min: number | null, max: number | null): [number, number] {
   const finite = [min, max].filter((value): value is number => value !== null && Number.isFinite(value))
   let [low, high] =
     finite.length === 0
