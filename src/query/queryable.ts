@@ -36,8 +36,6 @@ export interface DirectReads {
 }
 
 export interface Queryable extends RawReads {
-  /** Whether this node's storage workers have everything. */
-  isLocal(): boolean
   /** The fast path; null unless a single storage worker has everything. */
   direct(): DirectReads | null
   /**

@@ -14,7 +14,6 @@ export function withScope(inner: Queryable, scope: readonly Matcher[] | undefine
     matchers: narrowedSelectors(request.matchers, scope),
   })
   return {
-    isLocal: () => inner.isLocal(),
     direct() {
       const direct = inner.direct()
       return (

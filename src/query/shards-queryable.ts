@@ -27,7 +27,6 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
     chunks: (request, read) => stored(operations.chunks, request, read),
     exemplars: (request, read) => stored(operations.exemplars, request, read),
     direct: () => (workers.count === 1 && (holders === workers || holders.holdsAll?.() === true) ? direct : null),
-    isLocal: () => holders === workers,
     pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
     async leaves(stage, query, read) {
       return { results: await requestAll(operations.runLeaves, stage, gapsOf(stage.leaves, query, read), read), overlays: [], hidden: [] }

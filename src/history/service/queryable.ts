@@ -10,7 +10,6 @@ import { plainResults } from '../../storage/shared/query-protocol.ts'
 export function withBucket(inner: Queryable, history: HistoryQueries, holders: SeriesHolders): Queryable {
   return {
     ...inner,
-    isLocal: () => false,
     direct: () => null,
     pushdownFromMs: async (query) => Math.max(await inner.pushdownFromMs(query), await history.unreadFromMs(query)),
     async leaves(stage, query, read) {

@@ -17,7 +17,6 @@ export function selectorsOf(leaf: LeavesRequest['leaves'][number], isPlain: bool
 export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn' | 'read'>): Queryable {
   return {
     ...inner,
-    isLocal: () => !remote.isOn && inner.isLocal(),
     direct: () => (remote.isOn ? null : inner.direct()),
     pushdownFromMs: async (query) => (remote.isOn ? Infinity : inner.pushdownFromMs(query)),
     async leaves(stage, query, read) {

@@ -46,7 +46,6 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
   })
   return {
     ...own,
-    isLocal: () => false,
     direct: () => null,
     async leaves(stage, query, read) {
       const readAll = (readOne: (selector: ReadQuery) => Promise<FlatSeries[]>): Promise<FlatSeries[][]> =>
