@@ -266,6 +266,11 @@ WantedBy=multi-user.target
     expect(site.pagesOf('planned')).toEqual([])
   })
 
+  it('refuses to replace an Alertmanager that gets alerts by its old API', async () => {
+    await site.shell(`curl -sSf http://127.0.0.1:9093/api/v1/alerts -d '[{"labels": {"part": "script"}}]'`)
+    await expect(site.shell(moveWithLogin)).rejects.toThrow('has received alerts by /api/v1/')
+  })
+
   it('can keep the Alertmanager and accept differences, also from the tarball', async () => {
     await site.shell(`apt-get purge promhive; userdel promhive; rm -r /var/lib/promhive
       tar -xzf promhive-*.tar.gz -C /opt; ln -s /opt/promhive-*/promhive /usr/bin`)

@@ -19,15 +19,19 @@ type Sample = Readonly<{ metric: Record<string, string>; value: [number, string]
 /** The last one reads a block, and the others what was in the head of Prometheus. */
 const oldQueries = ['timestamp(up)', 'up', 'up offset 4h']
 
-export async function getJson<T>(service: OldService, path: string, query: Query = {}): Promise<T> {
+export async function getText(service: OldService, path: string, query: Query = {}): Promise<string> {
   const client = new ApiClient({ ...service, headers: {} }, toolPorts.http, nodeConfigFiles)
   try {
-    return JSON.parse(decodeJsonText(await client.download(path, query))) as T
+    return decodeJsonText(await client.download(path, query))
   } catch (thrown) {
     throw new PromhiveError('UNAVAILABLE', `cannot read ${service.url}${path}: ${messageOf(thrown)}`, {}, thrown)
   } finally {
     await client.close()
   }
+}
+
+export async function getJson<T>(service: OldService, path: string, query: Query = {}): Promise<T> {
+  return JSON.parse(await getText(service, path, query)) as T
 }
 
 export async function getData<T>(prometheus: OldService, path: string, query: Query = {}): Promise<T> {

@@ -20,7 +20,7 @@ import {
   type Translation,
 } from './flags.ts'
 import { checkReadable, namedFiles } from './named-files.ts'
-import { getData, getJson, observe } from './observation.ts'
+import { getData, getJson, getText, observe } from './observation.ts'
 import { refusal, type MigrateFlags, type Observation, type OldService, type Plan } from './plan.ts'
 import { findService, type RunningService } from './running-services.ts'
 import { checkSpace, ownEntries } from './samples.ts'
@@ -112,6 +112,12 @@ async function embed({ service, flags }: Found, { alertmanagerUrls }: Observatio
   // The embedded Alertmanager gets all alerts, and would page people whom this Prometheus has never paged
   if (!alertmanagerUrls.some((url) => new URL(url).port === new URL(service.url).port))
     throw refusal(`Prometheus sends no alerts to the port of ${service.unit}. With --keep-alertmanager, only Prometheus is replaced`)
+
+  if (/^alertmanager_alerts_received_total\{.*version="v1"\} [1-9]/m.test(await getText(service, '/metrics')))
+    throw refusal(
+      `${service.unit} has received alerts by /api/v1/, which Promhive refuses. ` +
+        'Change their sender to /api/v2/ and restart the Alertmanager, or give --keep-alertmanager',
+    )
 
   const { cluster } = await getJson<{ cluster: { peers?: unknown[] } }>(service, '/api/v2/status')
   return translateAlertmanager(flags, { hasPeers: (cluster.peers?.length ?? 0) > 1 })
