@@ -10,6 +10,7 @@ import type { workerRequests } from './requests.ts'
 import { WorkerTasks } from '../../src/storage/worker/tasks.ts'
 import type { ThreadMemory } from '../../src/base/query-memory/account.ts'
 import type { BlockDamage } from '../../src/storage/worker/repair/block-damage.ts'
+import type { HintedRecords } from '../../src/storage/worker/hints/hinted-records.ts'
 import { lossesOf, spansOf } from '../../src/storage/shared/losses.ts'
 
 export type WorkerRequest = Extract<ToWorker, { kind: 'request' }>
@@ -21,6 +22,7 @@ export type RequestDispatcherDependencies = Readonly<{
   log: Logger
   send: (message: FromWorker, transfer?: readonly ArrayBuffer[]) => void
   damage: BlockDamage
+  hinted: Pick<HintedRecords, 'noteDamage'>
   memory: ThreadMemory
   /** Handles the messages that have arrived during a request. Records are applied at once, and requests are queued. */
   takeMessages: () => void
@@ -99,6 +101,7 @@ export class RequestDispatcher {
     }
     const failed = (thrown: unknown): void => {
       end()
+      this.#deps.hinted.noteDamage(thrown)
       // A read that has met new damage starts over. It then skips that damage, and its caller knows of the loss.
       const isNewDamage = damage.note(thrown) && damage.found > found
       if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0)) this.take(request, true)

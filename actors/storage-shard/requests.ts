@@ -1,6 +1,7 @@
 // The handlers of a storage worker's operations (../../src/storage/shared/operations.ts). A plain function sees one consistent state,
 // because records are applied only between requests. A generator pauses while records are applied, so it must read the head through a view.
-import { HintedRecords } from '../../src/storage/worker/hinted-records.ts'
+import { TemporaryHead } from '../../src/storage/worker/hints/temporary-head.ts'
+import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import { limitUsage } from '../../src/storage/worker/limit-usage.ts'
 import type { Handlers, RequestContext, RequestHandler, WorkerState } from '../../src/storage/worker/state.ts'
@@ -68,7 +69,7 @@ export function workerRequests(state: WorkerState): Handlers & RepairHandlers & 
 function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | string {
   const { shards, hinted, cuts, deletions, queried } = state
   // Hinted records are in no snapshot, and queries would lack them until the log is back
-  if (hinted.shards().length > 0) return 'samples are waiting for the log'
+  if (!hinted.isEmpty) return 'samples are waiting for the log'
   if (shards.keys().some((id) => cuts.isCutting(id))) return 'a block is being cut'
   if (!deletions.areWritten) return 'a deletion is not stored yet'
   if (!isTrial && !shards.values().every(state.snapshot)) return 'a snapshot cannot be written'
@@ -283,13 +284,14 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
     addHints: ({ shard, after, records }) => {
       const main = shards.get(shard)
       if (main === undefined || !after.every((id) => state.hinted.has(main, id))) return { body: false }
-      for (const record of records) state.hinted.apply(shard, main, record)
+      for (const record of records) state.hinted.apply(main, record)
       return { body: true }
     },
     async sealRecords({ shard, records, directory }) {
-      const unapplied = new HintedRecords(state.ports.disk, state.head.options, state.ports.clock)
-      for (const record of records) unapplied.apply(shard, shards.get(shard), record)
-      await cuts.writeHeads(directory, unapplied.shards())
+      const inMemory = new ChunkStore(state.ports.disk, () => '')
+      const unapplied = new TemporaryHead(shard, shards.get(shard), inMemory, state.head.options)
+      for (const record of records) unapplied.apply(record)
+      await cuts.writeHeads(directory, [unapplied.shard])
       return done
     },
     linkShard: (request) => ({ body: linkShard(state, request) }),

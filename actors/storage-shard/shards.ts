@@ -10,7 +10,7 @@ import { headBytes } from '../../src/tsdb/head/series-usage.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import type { ActorHandle } from '../runtime/supervised.ts'
 import type { BlockDeletions } from '../../src/storage/worker/block-deletions.ts'
-import type { HintedRecords } from '../../src/storage/worker/hinted-records.ts'
+import type { HintedRecords } from '../../src/storage/worker/hints/hinted-records.ts'
 import type { HeadCuts } from '../../src/storage/worker/head-cuts.ts'
 import { storageShard } from './machine.ts'
 import { countsLength } from '../../src/storage/shared/counts.ts'
@@ -167,6 +167,7 @@ export class WorkerShards {
     const { runtime, setup, clock, blocks, cuts, deletions, snapshots, late } = this.#deps
     const { id } = shard
     snapshots.opened(id, shard.applied)
+    this.#deps.hinted.load(shard)
     shard.ingester.onLate = (behindMs) => late.observe(behindMs / 1000)
     shard.ledger = () => this.#deps.manifests.of(id).ledger
     shard.onDeletions = (offset, given) => {

@@ -15,7 +15,7 @@ import { RequestDispatcher } from './request-dispatch.ts'
 import { BlockCompaction } from '../../src/storage/worker/block-compaction.ts'
 import { BlockDeletions, type BlockDeletionsDependencies } from '../../src/storage/worker/block-deletions.ts'
 import { BlockMetrics } from '../../src/storage/worker/block-metrics.ts'
-import { HintedRecords } from '../../src/storage/worker/hinted-records.ts'
+import { HintedRecords } from '../../src/storage/worker/hints/hinted-records.ts'
 import { awaitsCut, HeadCuts } from '../../src/storage/worker/head-cuts.ts'
 import { headFamilies } from '../../src/storage/worker/head-metrics.ts'
 import type { Shard } from '../../src/storage/worker/shard.ts'
@@ -66,7 +66,15 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   head.onLabels = onChange
   const jobs = new WorkerJobs(clock, setup.sliceMs)
   const ofBlocks = { disk, clock, jobs, setup, log, metrics: new BlockMetrics() }
-  const blocks = new WorkerBlocks({ ...ofBlocks, views: head.views, shards, manifests, onChange, onReload: () => damage.reconcile() })
+  const blocks: WorkerBlocks = new WorkerBlocks({
+    ...ofBlocks,
+    hintedBlocks: () => hinted.blocks(),
+    views: head.views,
+    shards,
+    manifests,
+    onChange,
+    onReload: () => damage.reconcile(),
+  })
   const damage: BlockDamage = new BlockDamage({ ...ofBlocks, shards, blocks, manifests })
   const scrub = new Scrub({ ...ofBlocks, shards, blocks, damage, manifests })
   blocks.reload()
@@ -79,7 +87,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const snapshots = new WorkerSnapshots({ ...ofBlocks, dataDirectory: setup.dataDirectory, chunks, deletions, manifests, schedule, send })
 
   const metrics = new MetricsRegistry()
-  const hinted = new HintedRecords(disk, head.options, clock)
+  const hinted = new HintedRecords({ disk, clock, log, jobs, setup, shards, openBlock: (path) => blocks.openTemporary(path) })
   const recent = new RecentSamples(head, clock, setup.hive !== undefined)
   const open = new WorkerShards({
     ...ofBlocks,
@@ -132,6 +140,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     log,
     send,
     damage,
+    hinted,
     memory: state.queryMemory,
     takeMessages: () => {
       try {
@@ -146,6 +155,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
       dispatcher.tasks.stop()
       schedule.stop()
       open.close(isSaved)
+      hinted.close()
       blocks.close()
       chunks.close()
     },

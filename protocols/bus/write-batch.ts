@@ -82,6 +82,13 @@ export function markSpooled(record: Uint8Array, windowMs: number): void {
   view.setFloat64(56, Math.max(windowMs, view.getFloat64(56, true)), true)
 }
 
+/** Widens the window of a spooled record, so that its samples are accepted by a shard whose newest sample is from `untilMs`. */
+export function extendLateWindow(record: Uint8Array, untilMs: number): void {
+  if (!wasSpooled(record)) return
+  const appendedMs = viewOf(record).getFloat64(16, true)
+  markSpooled(record, untilMs - appendedMs)
+}
+
 /** Whether a record has waited on its writer's disk: then records before it in the log may have newer samples. */
 export function wasSpooled(record: Uint8Array): boolean {
   return (headerField(record, 4) & isSpooled) !== 0

@@ -1,6 +1,7 @@
 // A node that is left without NATS and the other machines pages like the survivor of a pair. Flags have their defaults, intervals are 15 s.
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
+import { Peers } from '../../src/replication/peers/peers.ts'
 import { notifiedWithin, started } from '../support/paging/cases.ts'
 import { heartbeatRepeatMs, heartbeatRule, instantQuery } from '../support/paging/site.ts'
 
@@ -135,4 +136,42 @@ it.each([40, 100, 400])('leaves only the real alerts at the pager after a cable 
 
   const last = new Map(site.pages.map(({ alert, status }) => [alert, `${alert} ${status}`]))
   expect([...last.values()].filter((page) => page.endsWith('firing')).sort()).toEqual(pagesOf('h0 firing'))
+})
+
+it('keeps paging and all samples when its hints have moved to blocks, through a restart and the return of the other machine', async () => {
+  const { site, expectPaging } = await pagingHive(['a', 'b'], { shards: 1, chunkRangeMs: 120_000 })
+  const { world } = site
+  powerOff(site, ['a'])
+  world.nats.setDown(true)
+  expect(await site.pagesWithin(900)).toEqual([])
+  const endMs = world.clock.nowMs() - 30_000
+  const expectAllScrapes = async (name) =>
+    expect((await queryAt(site, name, 'sum(count_over_time(errors[15m]))', endMs)).value).toBe(60 * hostNames.length)
+  await expectAllScrapes('b')
+  expect(world.disk('b').list('/data/promhive/shards/0/hints')).toContain('checkpoint-1')
+
+  site.kill(['b'])
+  site.start(['b'])
+  expect(await site.pagesWithin(60)).toEqual([])
+  await expectAllScrapes('b')
+  await expectPaging('h1')
+
+  // The returning node gets no hints, and its log takes no records yet: it must read the survivor's replica
+  const { request } = Peers.prototype
+  const withoutHints = vi.spyOn(Peers.prototype, 'request').mockImplementation(function (node, message, ...rest) {
+    return node === 1 && message.records?.length > 0 ? Promise.reject(new Error('lost')) : request.call(this, node, message, ...rest)
+  })
+  onTestFinished(() => withoutHints.mockRestore())
+  world.nats.limit(0, 1)
+  world.nats.setDown(false)
+  powerOn(site, ['a'])
+  await world.run(world.clock.sleep(5_000))
+  await expectAllScrapes('a')
+
+  withoutHints.mockRestore()
+  world.nats.limit(0, Infinity)
+  expect(await site.pagesWithin(120)).toEqual([])
+  await expectPaging('h2')
+  for (const name of site.names) await expectAllScrapes(name)
+  expect(world.disk('b').list('/data/promhive/shards/0/hints')).toEqual([])
 })

@@ -112,7 +112,7 @@ export class HiveHolders implements SeriesHolders {
   }
 
   noteBacklog(): void {
-    this.#poller.mayLackSpooled = true
+    this.#poller.noteBacklog()
   }
 
   holdsAll(): boolean {
@@ -175,6 +175,8 @@ export class HiveHolders implements SeriesHolders {
       open = open.filter((shard) => !lost.includes(shard))
     }
     if (this.#own.quietMs > partitionedMs && !this.#isWithoutLogs) await this.#probe()
+    // A first attempt would only wait for NATS, or could read a replica that lacks spooled records without noticing it
+    const needsView = this.#isWithoutLogs || (gaps !== undefined && this.#poller.mayLackSpooled && (await this.#poller.lacksSpooled()))
     let view: HiveView | null = null
     let hasRetried = false
     const read = new Set<ShardId>()
@@ -190,7 +192,7 @@ export class HiveHolders implements SeriesHolders {
         hasRetried = true
         if (!this.#membership.isPartitioned) await this.#clock.sleep(againMs)
         view = await this.#prepareLastAttempt(open, failures, gaps)
-      } else if (view === null && this.#needsView) view = await this.#prepareLastAttempt(open, failures, gaps)
+      } else if (view === null && needsView) view = await this.#prepareLastAttempt(open, failures, gaps)
       else if (this.#isSplitting && open.some(hasFailed)) await this.#poller.poll(open)
       if (total < this.#membership.table.rows.length) continue
       const { shares, without } = this.#shares(open, failures, view, losses, index, signal)
@@ -376,11 +378,6 @@ export class HiveHolders implements SeriesHolders {
     failures.clear()
     for (const { number, name } of this.#membership.table.nodes) if (this.#poller.isGone(number)) failures.set(number, `${name} is down`)
     return view
-  }
-
-  /** Whether a first attempt would only wait for NATS, or could read a replica that lacks spooled records without noticing it. */
-  get #needsView(): boolean {
-    return this.#isWithoutLogs || this.#own.hasBacklog || this.#poller.mayLackSpooled
   }
 
   get #isWithoutLogs(): boolean {

@@ -33,6 +33,12 @@ export class HiveView {
     this.#positions = new Map(Array.from(poll.shards.keys(), (shard, i) => [shard, i]))
   }
 
+  /** Whether a replica of a responding node lacks spooled records. */
+  get lacksSpooled(): boolean {
+    const { views, lacksSpooled } = this.#poll
+    return views.keys().some((node) => lacksSpooled.get(node)!.length > 0)
+  }
+
   /** The highest offset that a query may already have seen. */
   endOf(shard: ShardId): Offset {
     const at = this.#positions.get(shard)!

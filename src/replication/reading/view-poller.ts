@@ -19,8 +19,8 @@ const pollUnresponsiveMs = 1_300
 const pollAgainMs = 5_000
 
 export class ViewPoller {
-  /** Set when a writer reports a long spool, and cleared by a poll that finds its records on all replicas that respond. */
-  mayLackSpooled = false
+  /** Cleared by a poll that finds the spooled records on all replicas that respond. */
+  #mayLackSpooled = false
   readonly #deps: ViewPollerDependencies
   readonly #replicas: InSyncReplicas[] = []
   /** By node: until when queries avoid the node after a request has failed to reach it. */
@@ -50,6 +50,22 @@ export class ViewPoller {
     return this.#failedMs.has(node) && this.#deps.membership.isTakenOver(node)
   }
 
+  /** Notes that another node may have so many spooled records that replicas need long to get them. */
+  noteBacklog(): void {
+    this.#mayLackSpooled = true
+  }
+
+  get mayLackSpooled(): boolean {
+    return this.#mayLackSpooled || this.#deps.own.hasBacklog
+  }
+
+  /** Finds out whether a replica that responds lacks spooled records. */
+  async lacksSpooled(): Promise<boolean> {
+    const view = await this.poll([...this.#deps.membership.table.rows.keys()])
+    this.#mayLackSpooled = view.lacksSpooled
+    return view.lacksSpooled
+  }
+
   /** Also adopts the newest table, because this node may have missed changes. */
   async poll(shards: readonly ShardId[], { acceptsStuck = false } = {}): Promise<HiveView> {
     const { membership } = this.#deps
@@ -61,9 +77,7 @@ export class ViewPoller {
     const collect = async (node: NodeId): Promise<void> => void views.set(node, await this.#viewOf(node, shards))
     await Promise.allSettled(polled.filter((node) => this.#isWorthPolling(node)).map(collect))
 
-    const lacksSpooled = await this.#lacksSpooled(views)
-    if (shards.length === membership.table.rows.length)
-      this.mayLackSpooled &&= views.keys().some((node) => lacksSpooled.get(node)!.length > 0)
+    const lacksSpooled = await this.#shardsWithoutSpooled(views)
 
     // The poll may have brought a newer table with more nodes.
     const unreached = [...new Set([...polled, ...members()])].filter((node) => !views.has(node))
@@ -112,7 +126,7 @@ export class ViewPoller {
    * Returns, by node, the shards whose replica lacks the newest spooled record of some writer. Writers send such records as hinted records,
    * but a node that has restarted or was unreachable gets them late.
    */
-  async #lacksSpooled(views: ReadonlyMap<NodeId, PeerView>): Promise<Map<NodeId, readonly ShardId[]>> {
+  async #shardsWithoutSpooled(views: ReadonlyMap<NodeId, PeerView>): Promise<Map<NodeId, readonly ShardId[]>> {
     const { membership, own, peers } = this.#deps
     const { table, number } = membership
     const spooled = [...views.values()].flatMap(({ kept }) => kept)

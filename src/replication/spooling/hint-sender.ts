@@ -2,20 +2,20 @@
 // replicas of their shard, as hinted records (hints) that queries can see. Each node gets the hints in order, with one request in flight at
 // a time. Requests are repeated, if need be without records, until the replicas have applied the spooled records from the log.
 //
-// A node holds hints in memory only, and loses them when it restarts. So each request names, in `after`, the last record of each shard that
-// was delivered to that node. If the node no longer has that record, the node gets all of the shard's unapplied spooled records again.
+// A node loses its latest hints when it restarts. So each request names, in `after`, the last record of each shard that was delivered to
+// that node. If the node no longer has that record, sending starts over, after the records that the node has kept in blocks.
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
 import { operations } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
-import type { Spool } from './spool.ts'
+import { backlogRecordsMin, type Spool } from './spool.ts'
 import { pollEveryMs, replyMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
 export type HintSenderDependencies = Readonly<{
-  spool: Pick<Spool, 'isSettled' | 'unapplied'>
+  spool: Pick<Spool, 'isSettled' | 'unapplied' | 'unappliedRange'>
   workers: Pick<StorageWorkers, 'requestOwner'>
   peers: Readonly<{ request: SendToPeer }>
   membership: Membership
@@ -31,13 +31,13 @@ type Delivered = SpooledId & Readonly<{ offset: Offset }>
 /**
  * The state of sending to one node. A delivery is a series of requests that sends the node all spooled records that it lacks. Only one
  * delivery runs at a time. `delivered` is by shard. Callers that arrive during a delivery share the following delivery, and wait for
- * `next`. `isUnresponsive`: the last attempt failed, so `send` does not wait for this node.
+ * `next`. `send` waits only for a `current` node: not after a failed attempt, nor while the node gets a backlog.
  */
 type Recipient = {
   readonly delivered: Map<number, Delivered>
   next: PromiseWithResolvers<void> | null
   isSending: boolean
-  isUnresponsive: boolean
+  state: 'current' | 'unresponsive' | 'catchingUp'
 }
 
 export class HintSender {
@@ -59,7 +59,7 @@ export class HintSender {
     const { membership, clock } = this.#deps
     const deliveries = this.#holders(shard).flatMap((node) => {
       const delivered = this.#deliverTo(node)
-      return membership.isAlive(node) && !this.#recipients.get(node)!.isUnresponsive ? [delivered] : []
+      return membership.isAlive(node) && this.#recipients.get(node)!.state === 'current' ? [delivered] : []
     })
     this.#pollLater()
     const patience = Promise.withResolvers<void>()
@@ -102,7 +102,7 @@ export class HintSender {
   #deliverTo(node: NodeId): Promise<void> {
     let recipient = this.#recipients.get(node)
     if (recipient === undefined)
-      this.#recipients.set(node, (recipient = { delivered: new Map(), next: null, isSending: false, isUnresponsive: false }))
+      this.#recipients.set(node, (recipient = { delivered: new Map(), next: null, isSending: false, state: 'current' }))
     const { promise } = (recipient.next ??= Promise.withResolvers())
     if (!recipient.isSending) void this.#deliver(node, recipient)
     return promise
@@ -116,12 +116,14 @@ export class HintSender {
       recipient.next = null
       for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
         try {
+          // Reading megabytes of the spool for each attempt would keep this node busy for as long as the other one is dead
+          if (recipient.state === 'unresponsive') await this.#request(node, { kind: 'early', records: [], after: [] })
           const skipped = new Set<ShardId>()
-          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped)));
-          recipient.isUnresponsive = false
+          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped))) recipient.state = 'catchingUp'
+          recipient.state = 'current'
           break
         } catch {
-          recipient.isUnresponsive = true
+          recipient.state = 'unresponsive'
           if (!membership.isAlive(node)) break
           await clock.sleep(retryMs)
         }
@@ -136,7 +138,7 @@ export class HintSender {
    * @param skipped collects the shards of which the node has no replica, so that their records do not fill the following requests.
    */
   async #sendSome(node: NodeId, delivered: Map<number, Delivered>, skipped: Set<ShardId>): Promise<boolean> {
-    const { spool, workers, peers, membership } = this.#deps
+    const { spool } = this.#deps
     const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node) && !skipped.has(shard))
     if (shards.length === 0) return false
     const records: HintRequest['records'][number][] = []
@@ -144,8 +146,11 @@ export class HintSender {
     const lasts = new Map<number, Delivered>()
     let bytes = 0
     for (const shard of shards) {
-      const last = delivered.get(shard)
-      if (last !== undefined) after.push(last)
+      const last = delivered.get(shard) ?? (await this.#lastKept(node, shard))
+      if (last !== undefined) {
+        after.push(last)
+        lasts.set(shard, last)
+      }
       for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
         records.push({ shard, record })
         lasts.set(shard, { shard, offset, publisher: record.publisher, sequence: record.sequence })
@@ -154,15 +159,43 @@ export class HintSender {
       }
       if (bytes > requestBytesMax) break
     }
-    const request: HintRequest = { kind: 'early', records, after }
-    const response = node === membership.number ? addHints(workers, request) : peers.request(node, request, requestDeadlineMs)
-    const lacking = await response
+    const lacking = await this.#request(node, { kind: 'early', records, after })
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
     // `lacking` lists the shards whose hints the node refused. If the node had accepted earlier hints of a shard, it has lost them, so
     // start over. If it had accepted none, it has yet to open its replica, so skip the shard until the next delivery.
     const rewound = lacking.filter((shard) => delivered.delete(shard))
     for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)
     return rewound.length > 0 || bytes > requestBytesMax
+  }
+
+  /** Finds by bisection a record near the end of those that a node has. Sending days of records again would hold up its rules. */
+  async #lastKept(node: NodeId, shard: ShardId): Promise<Delivered | undefined> {
+    let { first, last } = this.#deps.spool.unappliedRange(shard)
+    let kept: Delivered | undefined
+    while (last - first >= backlogRecordsMin) {
+      const middle = await this.#recordFrom(shard, Math.floor((first + last) / 2))
+      if (middle === undefined) break
+
+      const lacking = await this.#request(node, { kind: 'early', records: [], after: [middle] })
+      if (lacking.length > 0) last = Math.floor((first + last) / 2)
+      else {
+        kept = middle
+        first = middle.offset
+      }
+    }
+    return kept
+  }
+
+  /** The first unapplied record from a spool offset on. */
+  async #recordFrom(shard: ShardId, from: Offset): Promise<Delivered | undefined> {
+    for await (const { offset, publisher, sequence } of this.#deps.spool.unapplied(shard, from - 1))
+      return { shard, offset, publisher, sequence }
+    return undefined
+  }
+
+  #request(node: NodeId, request: HintRequest): Promise<readonly ShardId[]> {
+    const { workers, peers, membership } = this.#deps
+    return node === membership.number ? addHints(workers, request) : peers.request(node, request, requestDeadlineMs)
   }
 }
 

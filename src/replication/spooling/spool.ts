@@ -9,7 +9,7 @@
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
-import { markSpooled } from '../../../protocols/bus/write-batch.ts'
+import { extendLateWindow, markSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../../cluster/ports.ts'
 import { logAfterMs, recentMs, retryMs } from '../../../actors/membership/timers.ts'
@@ -30,8 +30,9 @@ export type SpoolDependencies = Readonly<{
   logger: Logger
 }>
 
-/** The out-of-order window of spooled records. Samples that reach their shard later than this may be rejected as too old. */
-const lateWindowMs = 7 * 86_400_000
+const dayMs = 86_400_000
+/** The out-of-order window of spooled records. It is extended for a record that waits longer. */
+const lateWindowMs = 7 * dayMs
 
 /** Scrapes give a shard this many records in about three minutes. */
 export const backlogRecordsMin = 100
@@ -197,6 +198,11 @@ export class Spool {
     return this.#deps.log.read(shard, Math.max(after, this.#of(shard).applied) + 1)
   }
 
+  /** The spool offsets of the first and the last of these records. */
+  unappliedRange(shard: ShardId): Readonly<{ first: Offset; last: Offset }> {
+    return { first: this.#of(shard).applied + 1, last: this.#deps.log.end(shard) }
+  }
+
   /** Notes that NATS has accepted the record at `spoolOffset`, and has given it `offset` in the shared log. */
   #accepted(shard: ShardId, spoolOffset: number, offset: Offset): void {
     const position = this.#of(shard)
@@ -283,6 +289,7 @@ export class Spool {
         let taken: number | null = null
         while (taken === null && position.generation === generation) {
           if (this.#stopped) return
+          extendLateWindow(bytes, clock.nowMs() + dayMs)
           const outcome = await send(shard, bytes, { publisher, sequence })
           if (outcome.kind === 'ok') taken = outcome.offset
           else {

@@ -104,7 +104,9 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   const diskRoom = new DiskRoom({ ...deps, imports })
   const replicas = new ShardReplicas({ ...deps, diskRoom, fetcher, handOver: (...given) => handOver({ ...deps, holders }, ...given) })
   const own = new ReplicaResponder({ ...deps, replicas })
-  const holders: SeriesHolders = new HiveHolders({ membership, own, peers, clock })
+  const holders: HiveHolders = new HiveHolders({ membership, own, peers, clock })
+  // If NATS was down together with this node, the others have spooled records, and have yet to report that
+  holders.noteBacklog()
   membership.findOthersBy?.(() => findOthers(membership, peers))
   membership.fullNodes.isNatsRefusing = () => hiveLog.status.isDown || hiveLog.status.isFull
   const hints = new HintSender(deps)

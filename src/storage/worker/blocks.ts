@@ -41,6 +41,8 @@ export type WorkerBlocksDependencies = Readonly<{
   onChange: () => void
   onReload: () => void
   manifests: Manifests
+  /** Lists of labels and series include these blocks. */
+  hintedBlocks?: () => readonly BlockReader[]
 }>
 
 export class WorkerBlocks {
@@ -53,6 +55,7 @@ export class WorkerBlocks {
   readonly #onChange: () => void
   readonly #onReload: () => void
   readonly #manifests: Manifests
+  readonly #hintedBlocks: () => readonly BlockReader[]
   readonly #cache: PageCache
   readonly #blocks = new Map<string, BlockReader>()
   readonly #foreign: ForeignBlocks
@@ -60,7 +63,18 @@ export class WorkerBlocks {
   /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
   readonly broken = new Map<string, Readonly<{ why: string; meta: BlockMeta | null }>>()
 
-  constructor({ disk, views, setup, log, metrics, shards, onChange, onReload, manifests }: WorkerBlocksDependencies) {
+  constructor({
+    disk,
+    views,
+    setup,
+    log,
+    metrics,
+    shards,
+    onChange,
+    onReload,
+    manifests,
+    hintedBlocks = () => [],
+  }: WorkerBlocksDependencies) {
     this.#disk = disk
     this.#views = views
     this.#setup = setup
@@ -70,6 +84,7 @@ export class WorkerBlocks {
     this.#onChange = onChange
     this.#onReload = onReload
     this.#manifests = manifests
+    this.#hintedBlocks = hintedBlocks
     const { memory = memoryBudget(Infinity), workers = 1 } = setup
     this.#cache = new PageCache(cacheBytes(memory, 'blockPages', pageCacheBytes * workers) / workers)
     this.#foreign = new ForeignBlocks({
@@ -96,6 +111,11 @@ export class WorkerBlocks {
 
   clearCache(): void {
     this.#cache.clear()
+  }
+
+  /** Opens a block that shares the cache, but is not part of the storage. The caller closes it. */
+  openTemporary(path: string): BlockReader {
+    return BlockReader.open(this.#disk, this.#cache, path)
   }
 
   get(ulid: string): BlockReader | undefined {
@@ -329,7 +349,7 @@ export class WorkerBlocks {
     // In a hive, shard 0 may have imported a foreign block that other shards still read.
     const isListed = (block: BlockReader): boolean =>
       isForeign(block.meta) && this.#setup.hive !== undefined ? this.#readersOf(block).length > 0 : this.#shards.has(shardOf(block.meta))
-    for (const block of this.all()) {
+    for (const block of [...this.all(), ...this.#hintedBlocks()]) {
       if (endMs < block.meta.minTime || startMs >= block.meta.maxTime || !isListed(block)) continue
       for (const matchers of selectors.length === 0 ? [[]] : selectors) yield [block, matchers]
     }

@@ -91,7 +91,7 @@ export class SeriesLimiter {
   }
 
   #judge({ seriesMax, shards }: ShardLimits, bytes: Uint8Array, from: number, to: number): number {
-    if (this.#exceedsMain(bytes, from, to)) return this.#refuse(byMemory, '', 0, bytes.subarray(from, to))
+    if (!this.addBesideMain(bytes, from, to)) return this.#refuse(byMemory, '', 0, bytes.subarray(from, to))
     const isInReserve = this.#memory?.reachesReserve() ?? false
     if (!isInReserve && seriesMax === 0 && this.#rules.length === 0) return 0
     const { usage } = this
@@ -131,12 +131,12 @@ export class SeriesLimiter {
     return true
   }
 
-  /** Series that the main head lacks may take only the memory that it leaves. */
-  #exceedsMain(bytes: Uint8Array, from: number, to: number): boolean {
+  /** Series that the main head lacks may take only the memory that it leaves. Counts a series, and returns whether it fits. */
+  addBesideMain(bytes: Uint8Array, from: number, to: number): boolean {
     const { main } = this
-    if (main === null || main.#memory === null || main.#head.find(bytes, from, to, main.#pairs) >= 0) return false
+    if (main === null || main.#memory === null || main.#head.find(bytes, from, to, main.#pairs) >= 0) return true
     this.#besideMainBytes += SeriesUsage.bytesAtMost(main.#pairs.length, to - from)
-    return this.#besideMainBytes > main.#memory.freeBytes
+    return this.#besideMainBytes <= main.#memory.freeBytes
   }
 
   #pairNamed(name: string, among: Iterable<number> = this.#pairs): number {

@@ -39,7 +39,7 @@ export async function write({ url }: Server, series): Promise<number> {
   return response.status
 }
 
-export async function realHive(hiveFlags: readonly string[], common: Partial<ServerOptions> = {}) {
+export async function realHive(hiveFlags: readonly string[], common: Partial<ServerOptions> = {}, { hasDefaultStorage = false } = {}) {
   const nats = await startNats()
   const homes: Record<string, ServerHome> = {}
   const servers: Record<string, Server> = {}
@@ -54,8 +54,9 @@ export async function realHive(hiveFlags: readonly string[], common: Partial<Ser
     homes,
     servers,
     async prepare(name: string, { flags: own = [], ...options }: Partial<ServerOptions> = {}) {
-      const flags = ['--web.enable-admin-api', '--web.enable-lifecycle', '--web.enable-remote-write-receiver', '--storage.workers=2']
-      flags.push(`--cluster.nats=${nats.url}`, `--cluster.name=${name}`, '--storage.tsdb.block-reload-interval=1s', ...hiveFlags, ...own)
+      const flags = ['--web.enable-admin-api', '--web.enable-lifecycle', '--web.enable-remote-write-receiver']
+      if (!hasDefaultStorage) flags.push('--storage.workers=2', '--storage.tsdb.block-reload-interval=1s')
+      flags.push(`--cluster.nats=${nats.url}`, `--cluster.name=${name}`, ...hiveFlags, ...own)
       return (homes[name] ??= new ServerHome({
         config: '',
         launcher,

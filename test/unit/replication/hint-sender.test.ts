@@ -19,7 +19,11 @@ function hive(recordBytes = 10) {
   })
   const sender = new HintSender({
     clock,
-    spool: { isSettled: () => world.isApplied || kept.length === 0, unapplied: (_, after) => kept.slice(after) },
+    spool: {
+      isSettled: () => world.isApplied || kept.length === 0,
+      unapplied: (_, after) => kept.slice(after),
+      unappliedRange: () => ({ first: 1, last: kept.length }),
+    },
     workers: workersOf(1),
     peers: {
       async request(node, request) {
@@ -87,7 +91,7 @@ it('sends the records of other shards although a node has no replica yet of one 
   const seen = []
   const sender = new HintSender({
     clock,
-    spool: { isSettled: () => false, unapplied: (_, after) => spooled.slice(after) },
+    spool: { isSettled: () => false, unapplied: (_, after) => spooled.slice(after), unappliedRange: () => ({ first: 1, last: 3 }) },
     workers: { requestOwner: async (shard, _, { records }) => shard === 1 && seen.push(...records.map(({ sequence }) => sequence)) >= 0 },
     membership: { number: 1, table: { rows: [{ ready: [1] }, { ready: [1] }] }, isAlive: () => true },
   })
@@ -106,7 +110,11 @@ function spooler(rows, sizes) {
     if (world.isFailing) throw new Error('no response')
     return world.lacking.splice(0)
   }
-  const spool = { isSettled: (shard) => sizes[shard].length === 0, unapplied: (shard, after) => recordsOf(shard).slice(after) }
+  const spool = {
+    isSettled: (shard) => sizes[shard].length === 0,
+    unapplied: (shard, after) => recordsOf(shard).slice(after),
+    unappliedRange: (shard) => ({ first: 1, last: sizes[shard].length }),
+  }
   const membership = { number: 1, table: { rows }, isAlive: () => world.isAlive }
   return { clock, world, sender: new HintSender({ clock, spool, peers: { request }, membership }) }
 }
@@ -132,11 +140,11 @@ it('ends a request after the record that exceeds 4 MiB', async () => {
 it.each([
   ['four times if the node is alive', true, [0, 110, 220, 330]],
   ['once if it is down', false, [0]],
-])('attempts a delivery %s', async (_, isAlive, timesMs) => {
+])('attempts a delivery %s, and sends no records again before the node responds', async (_, isAlive, timesMs) => {
   const { clock, world } = spooler([{ ready: [2] }], [[1]])
   Object.assign(world, { isAlive, isFailing: true })
   await clock.advance(999)
-  expect(world.requests).toEqual(timesMs.map((ms) => `${ms} 2: 0.1`))
+  expect(world.requests).toEqual(timesMs.map((ms) => (ms === 0 ? '0 2: 0.1' : `${ms} 2:`)))
 })
 
 it.each([
@@ -187,4 +195,14 @@ it('passes each shard its own hints, and returns the shards that refuse them', a
     { shard: 0, after: [], records: ['a'] },
     { shard: 1, after, records: [] },
   ])
+})
+
+it.each([0, 50, 700, 999])('sends a restarted node little more than it lacks, if it has kept %i of 1,000 records', async (count) => {
+  const { clock, world, send } = hive()
+  for (let i = 0; i < 1_000; i++) void send()
+  await clock.advance(2_000)
+  world.seen[2].length = count
+  await clock.advance(2_000)
+  expect([...new Set(world.seen[2])]).toEqual(world.seen[1])
+  expect(world.seen[2].length).toBeLessThanOrEqual(1_100)
 })

@@ -16,7 +16,7 @@ import { Head } from '../../../src/tsdb/head/head.ts'
 import { countsLength } from '../../../src/storage/shared/counts.ts'
 import { overLimit, readRefusals } from '../../../src/storage/shared/refusals.ts'
 import { FileBuffer, loadSnapshot, writeSnapshot } from '../../../src/storage/shared/shard-files.ts'
-import { HintedRecords } from '../../../src/storage/worker/hinted-records.ts'
+import { TemporaryHead } from '../../../src/storage/worker/hints/temporary-head.ts'
 import { Shard } from '../../../src/storage/worker/shard.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { counterOf } from '../../support/tsdb/histograms.ts'
@@ -290,13 +290,19 @@ it('hinted records add only the new series for which the main head leaves room, 
     return builder.encode(1000, 0, limitsOf({ headBytesMax: 1e6 }))
   }
   const stored = 3000 - replica.apply(recordOf(0, 3000)).length
-  const hinted = new HintedRecords(replica.disk, replica.shard.head.options, { monotonicMs: () => 0 })
-  hinted.apply(0, replica.shard, { publisher: 2, sequence: 1, bytes: recordOf(5000, 3000) })
-  const [head] = hinted.heads()
+  const newHead = () => new TemporaryHead(0, replica.shard, new ChunkStore(replica.disk, () => ''), replica.shard.head.options)
+  const hinted = newHead()
+  hinted.apply({ publisher: 2, sequence: 1, bytes: recordOf(5000, 3000) })
+  const { head } = hinted.shard
   const added = head.live
   expect(added).toSatisfy((count) => count > 0 && count < stored / 10)
-  hinted.apply(0, replica.shard, { publisher: 2, sequence: 2, bytes: recordOf(0, 1000) })
+  hinted.apply({ publisher: 2, sequence: 2, bytes: recordOf(0, 1000) })
   expect(head.live).toBe(added + 1000)
+
+  const next = newHead()
+  next.continueFrom(hinted.announcements(), hinted)
+  next.apply({ publisher: 2, sequence: 3, bytes: recordOf(9000, 1000) })
+  expect(next.shard.head.live).toBe(added + 1000)
 })
 
 it('the shares of the shards allow for uneven hashing', () => {

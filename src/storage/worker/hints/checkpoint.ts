@@ -1,0 +1,40 @@
+// The file that lets a restarted replica keep the blocks of its hinted records. It is a cache: without it, writers send all again.
+//
+//   ┌ CRC-32C of the rest <u32, little-endian> ┬ Checkpoint as MessagePack ┐
+import { msgpackCodec } from '../../../../protocols/msgpack.ts'
+import { crc32c } from '../../../base/crc32c.ts'
+import { unlessAbsent } from '../../../base/file-errors.ts'
+import { replaceFile, type Disk } from '../../../ports/disk.ts'
+import { corrupt } from '../../../tsdb/block/corrupt.ts'
+import type { HintedRecord } from '../../shared/operations.ts'
+
+export type Checkpoint = Readonly<{
+  hive: string
+  modulus: number
+  /** Oldest first. Each block is in a folder of its own, beside the checkpoint. */
+  blocks: readonly Readonly<{ folder: string; ulid: string }>[]
+  /** The publishers' state after the last record in these blocks (temporary-head.ts). */
+  announcements: readonly HintedRecord[]
+}>
+
+/** Another format must have another name, so that each release discards what it cannot read. */
+export const checkpointName = 'checkpoint-1'
+const checksumBytes = 4
+
+export function writeCheckpoint(disk: Disk, directory: string, checkpoint: Checkpoint): void {
+  const body = msgpackCodec().pack(checkpoint)
+  const bytes = Buffer.concat([Buffer.alloc(checksumBytes), body])
+  bytes.writeUInt32LE(crc32c(body))
+  replaceFile(disk, `${directory}/${checkpointName}`, bytes)
+}
+
+/** Returns null if there is none. Throws STORAGE_CORRUPT, and as the disk does. */
+export function readCheckpoint(disk: Disk, directory: string): Checkpoint | null {
+  const path = `${directory}/${checkpointName}`
+  const bytes = unlessAbsent(() => Buffer.from(disk.read(path)))
+  if (bytes === null) return null
+
+  const body = bytes.subarray(checksumBytes)
+  if (body.length === 0 || bytes.readUInt32LE() !== crc32c(body)) throw corrupt(path, 0, 'its checksum does not match')
+  return msgpackCodec().unpack(body) as Checkpoint
+}

@@ -1,0 +1,172 @@
+// Makes hinted records visible to queries. These are records that writers have spooled while the log is down, and have sent directly to a
+// replica. Queries merge them with the stored samples (merged-source.ts), until the log has delivered them all.
+//
+// Writers keep these records, and send them again when a replica lacks them (hint-sender.ts). So hints that are damaged or outdated are
+// simply discarded.
+import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
+import { messageOf } from '../../../base/errors.ts'
+import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
+import type { BlockReader } from '../../../tsdb/block/reader.ts'
+import type { Head } from '../../../tsdb/head/head.ts'
+import type { ReadView } from '../../../tsdb/head/read-view.ts'
+import { headPart, type SeriesPart } from '../../../tsdb/query/merged-source.ts'
+import type { Isolation } from '../../shared/isolation.ts'
+import type { HintedRecord, RecordId } from '../../shared/operations.ts'
+import type { WorkerSetup } from '../../shared/worker-protocol.ts'
+import { BlockCut } from '../block-cut.ts'
+import { BlockMetrics } from '../block-metrics.ts'
+import { narrowShard } from '../shard-split.ts'
+import type { Shard } from '../shard.ts'
+import { hintsDirectory, ShardHints, type ShardHintsDependencies } from './shard-hints.ts'
+
+export type HintedRecordsDependencies = Omit<ShardHintsDependencies, 'cut' | 'newFolder' | 'onDamage'> &
+  Readonly<{ setup: Pick<WorkerSetup, 'blockSegmentBytesMax'> }>
+
+export class HintedRecords {
+  readonly #deps: HintedRecordsDependencies
+  readonly #shards = new Map<number, ShardHints>()
+  /** Folders are numbered. */
+  #lastFolder = 0
+
+  constructor(deps: HintedRecordsDependencies) {
+    this.#deps = deps
+  }
+
+  get isEmpty(): boolean {
+    return this.#shards.size === 0
+  }
+
+  /** Takes over the hints that an earlier process has left. Must be called before the shard applies a record. */
+  load(main: Shard): void {
+    const { disk, setup } = this.#deps
+    if (setup.hive === undefined) return
+    try {
+      const names = disk.list(hintsDirectory(setup.dataDirectory, main.id))
+      if (names.length === 0) return
+      for (const name of names) this.#lastFolder = Math.max(this.#lastFolder, Number(name) || 0)
+      this.#of(main).load()
+      this.applied(main)
+    } catch (thrown) {
+      this.#discardUnreadable(main.id, messageOf(thrown))
+    }
+  }
+
+  /** Whether a record is already visible to queries, from the log or as a hint. */
+  has(main: Shard, { publisher, sequence }: RecordId): boolean {
+    return main.hasPassed(publisher, sequence) || this.#shards.get(main.id)?.open.shard.hasPassed(publisher, sequence) === true
+  }
+
+  /** @param main the shard that follows the log. */
+  apply(main: Shard, record: HintedRecord): void {
+    if (!this.has(main, record)) this.#of(main).apply(record)
+  }
+
+  /** Discards a shard's hints once the log has delivered them all. */
+  applied(main: Shard): void {
+    const hints = this.#shards.get(main.id)
+    if (hints === undefined) return
+    for (const [publisher, { lastSequence }] of hints.open.shard.publishers) if (!main.hasPassed(publisher, lastSequence)) return
+    this.forget(main.id)
+  }
+
+  /** The hints may also have samples that the log has already delivered, and a deletion must hide those. */
+  delete(shard: number, deletions: readonly BatchDeletion[]): void {
+    this.#change(shard, (hinted) => deletions.forEach((deletion) => hinted.deleteSamples(deletion)))
+  }
+
+  /** Follows a split of the shard. */
+  narrow({ id, modulus }: Shard): void {
+    this.#change(id, (hinted) => narrowShard(hinted, modulus))
+  }
+
+  forget(shard: number): void {
+    const hints = this.#shards.get(shard)
+    this.#shards.delete(shard)
+    hints?.discard()
+  }
+
+  /** To be called with the error of a failed read. */
+  noteDamage(thrown: unknown): void {
+    const file = damagedFileOf(thrown)
+    for (const [shard, { directory }] of this.#shards)
+      if (file?.startsWith(`${directory}/`)) this.#discardUnreadable(shard, messageOf(thrown))
+  }
+
+  close(): void {
+    for (const hints of this.#shards.values()) hints.close()
+    this.#shards.clear()
+  }
+
+  heads(): Head[] {
+    return this.#among(null).flatMap(({ heads }) => heads.map(({ head }) => head))
+  }
+
+  blocks(): BlockReader[] {
+    return this.#among(null).flatMap(({ blocks }) => blocks)
+  }
+
+  parts(shards: Uint8Array | null): SeriesPart[] {
+    return this.#among(shards).flatMap((hints) => partsOf(hints, () => null))
+  }
+
+  /**
+   * Like `parts`, without unfinished appends and later hints. The parts stay readable until `close`, even if they are discarded: the
+   * query's view of the main head does not show the records that the log has delivered meanwhile.
+   */
+  openParts(shards: Uint8Array | null, isolation: Isolation | undefined): Readonly<{ parts: SeriesPart[]; close: () => void }> {
+    const closings = this.#among(shards).map((hints) => hints.hold())
+    const openView = ({ head, recent }: Shard): ReadView => {
+      const view = head.views.open(recent!.capsOf(isolation))
+      view.freeze()
+      closings.push(() => view.close())
+      return view
+    }
+    const parts = this.#among(shards).flatMap((hints) => partsOf(hints, openView))
+    return { parts, close: () => closings.forEach((close) => close()) }
+  }
+
+  #of(main: Shard): ShardHints {
+    const known = this.#shards.get(main.id)
+    if (known !== undefined) return known
+
+    const { disk, clock, setup } = this.#deps
+    const hints: ShardHints = new ShardHints(main, {
+      ...this.#deps,
+      // These blocks do not count in the metrics of the storage
+      cut: new BlockCut({ disk, clock, metrics: new BlockMetrics(), segmentBytesMax: setup.blockSegmentBytesMax }),
+      newFolder: () => String(++this.#lastFolder),
+      onDamage: (why) => {
+        // Not at once, because a query or a job is reading the head
+        clock.after(0, () => this.#shards.get(main.id) === hints && this.#discardUnreadable(main.id, why))
+      },
+    })
+    this.#shards.set(main.id, hints)
+    return hints
+  }
+
+  /** Blocks cannot be changed. Their records that the log has yet to deliver are sent again, and come after the change. */
+  #change(shard: number, change: (hinted: Shard) => void): void {
+    const hints = this.#shards.get(shard)
+    if (hints?.isOneHead === true) change(hints.open.shard)
+    else this.forget(shard)
+  }
+
+  #discardUnreadable(shard: number, why: string): void {
+    this.#deps.log.warn({ shard, err: why }, 'Cannot read hinted samples: their writers send them again')
+    this.forget(shard)
+  }
+
+  #among(shards: Uint8Array | null): ShardHints[] {
+    return [...this.#shards].flatMap(([id, hints]) => (shards === null || shards[id] === 1 ? [hints] : []))
+  }
+}
+
+/** Newest first, because of two samples with the same time, that of the last part counts. */
+function partsOf({ heads, blocks }: ShardHints, viewOf: (shard: Shard) => ReadView | null): SeriesPart[] {
+  const parts = [...blocks.map(blockPart), ...heads.map((shard) => headPart(shard.head, { view: viewOf(shard) }))]
+  return parts.reverse().map((part) => ({ ...part, isPending: true }))
+}
+
+function blockPart(block: BlockReader): SeriesPart {
+  return { minTime: block.meta.minTime, maxTime: block.meta.maxTime - 1, select: (...query) => block.selectCompiled(...query) }
+}

@@ -1,0 +1,218 @@
+// The hinted records of one shard. NATS can be down for days, so they move from memory to the disk, as in a log-structured merge tree:
+//
+//   records ─▶ open head ──full──▶ frozen head ──a background job──▶ block ─▶ checkpoint
+//
+// Nothing is ever removed from a head or a block. Each is replaced as a whole, and stays readable for the queries that have it.
+import { messageOf } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { Steps } from '../../../base/steps.ts'
+import type { Clock, Timer } from '../../../ports/clock.ts'
+import { makeDurableDirectory, type Disk } from '../../../ports/disk.ts'
+import type { BlockReader } from '../../../tsdb/block/reader.ts'
+import { ChunkStore, type ChunkStoreProblem } from '../../../tsdb/head/chunk-store.ts'
+import { hiveHiddenMsMax } from '../../shared/isolation.ts'
+import type { HintedRecord } from '../../shared/operations.ts'
+import { shardDirectory } from '../../shared/shard-files.ts'
+import type { WorkerSetup } from '../../shared/worker-protocol.ts'
+import type { BlockCut } from '../block-cut.ts'
+import type { WorkerJobs } from '../jobs.ts'
+import { RecentSamples } from '../recent-samples.ts'
+import type { Shard } from '../shard.ts'
+import { checkpointName, readCheckpoint, writeCheckpoint } from './checkpoint.ts'
+import { TemporaryHead } from './temporary-head.ts'
+
+export type ShardHintsDependencies = Readonly<{
+  disk: Disk
+  clock: Clock
+  log: Logger
+  jobs: WorkerJobs
+  setup: Pick<WorkerSetup, 'dataDirectory' | 'hive' | 'residentBytesMax' | 'headSegmentBytes'>
+  /** All shards of the worker, which share the memory for chunks. */
+  shards: ReadonlyMap<number, Shard>
+  cut: BlockCut
+  openBlock: (path: string) => BlockReader
+  /** A name that no folder of this process or of an earlier one has. */
+  newFolder: () => string
+  /** Called when chunks of a head are lost to a damaged file. */
+  onDamage: (why: string) => void
+}>
+
+/** A head or a block with the folder of its files. `users` counts the open queries, and the shard while it has this layer. */
+type Layer = Readonly<{ folder: string }> & { users: number }
+type HeadLayer = Layer & Readonly<{ head: TemporaryHead }>
+type BlockLayer = Layer & Readonly<{ block: BlockReader }>
+
+/** Smaller than the segments of the main head, because most outages are short. */
+const segmentBytesDefault = 128 << 10
+
+export const hintsDirectory = (dataDirectory: string, shard: number): string => `${shardDirectory(dataDirectory, shard)}/hints`
+
+export class ShardHints {
+  readonly directory: string
+  readonly #main: Shard
+  readonly #deps: ShardHintsDependencies
+  readonly #job: string
+  /** Both oldest first. The last head is the open one. */
+  readonly #heads: HeadLayer[] = []
+  readonly #blocks: BlockLayer[] = []
+  #timer: Timer | null = null
+
+  constructor(main: Shard, deps: ShardHintsDependencies) {
+    this.#main = main
+    this.#deps = deps
+    this.directory = hintsDirectory(deps.setup.dataDirectory, main.id)
+    this.#job = `hints ${main.id}`
+    this.#addHead()
+  }
+
+  /** The head that takes records. It knows the last sequence of each publisher whose hints the log has yet to deliver. */
+  get open(): TemporaryHead {
+    return this.#heads.at(-1)!.head
+  }
+
+  get heads(): Shard[] {
+    return this.#heads.map(({ head }) => head.shard)
+  }
+
+  get blocks(): BlockReader[] {
+    return this.#blocks.map(({ block }) => block)
+  }
+
+  /** Whether all hints are in the open head, where they can still be changed. */
+  get isOneHead(): boolean {
+    return this.#heads.length + this.#blocks.length === 1
+  }
+
+  /** Opens the blocks of an earlier process, and removes its other files. Throws as the disk does. */
+  load(): void {
+    const { disk, setup, openBlock } = this.#deps
+    const checkpoint = readCheckpoint(disk, this.directory)
+    if (checkpoint !== null && checkpoint.hive === setup.hive && checkpoint.modulus === this.#main.modulus) {
+      for (const { folder, ulid } of checkpoint.blocks)
+        this.#blocks.push({ folder, users: 1, block: openBlock(`${this.directory}/${folder}/${ulid}`) })
+      this.open.continueFrom(checkpoint.announcements, null)
+    }
+
+    const kept = new Set([checkpointName, ...this.#blocks.map(({ folder }) => folder)])
+    for (const name of disk.list(this.directory)) if (!kept.has(name)) this.#remove(name)
+  }
+
+  apply(record: HintedRecord): void {
+    const { jobs, clock } = this.#deps
+    const { open } = this
+    open.apply(record)
+    if (!open.isFull) return
+
+    // A backlog fills heads faster than a background job writes them
+    this.#startWriting()
+    jobs.finish(this.#job)
+
+    this.#addHead()
+    this.open.continueFrom(open.announcements(), open)
+    // Only a head can hide a part of a scrape from queries
+    this.#timer = clock.after(hiveHiddenMsMax, () => this.#startWriting())
+  }
+
+  /** Keeps the present heads and blocks readable until the returned function is called. */
+  hold(): () => void {
+    const layers = [...this.#heads, ...this.#blocks]
+    for (const layer of layers) layer.users++
+    return () => layers.splice(0).forEach((layer) => this.#release(layer))
+  }
+
+  /** Removes all hints. */
+  discard(): void {
+    this.#stopWriting()
+    this.#remove(checkpointName)
+    for (const layer of [...this.#heads, ...this.#blocks]) this.#release(layer)
+  }
+
+  /** Leaves the blocks for the next process. */
+  close(): void {
+    this.#stopWriting()
+    for (const layer of this.#heads) this.#release(layer)
+    for (const block of this.blocks) block.close()
+  }
+
+  #addHead(): void {
+    const { disk, clock, setup, shards, newFolder, onDamage } = this.#deps
+    const { id, head: mainHead } = this.#main
+    const folder = newFolder()
+    // Chunks that cannot be written stay in memory
+    const onProblem = ({ lost, why }: ChunkStoreProblem): void => {
+      if (lost !== undefined) onDamage(why)
+    }
+    const residentBytesMax = setup.residentBytesMax / shards.size
+    const segmentBytes = Math.min(setup.headSegmentBytes ?? Infinity, segmentBytesDefault)
+    const chunks = new ChunkStore(disk, () => `${this.directory}/${folder}`, residentBytesMax, onProblem, segmentBytes)
+
+    const head = new TemporaryHead(id, this.#main, chunks, mainHead.options)
+    head.shard.recent = new RecentSamples(head.shard.head, clock, true)
+    this.#heads.push({ folder, users: 1, head })
+  }
+
+  #startWriting(): void {
+    this.#timer?.cancel()
+    this.#deps.jobs.start(this.#job, this.#writeFrozen(), { urgent: false })
+  }
+
+  #stopWriting(): void {
+    this.#timer?.cancel()
+    this.#deps.jobs.cancel(this.#job)
+  }
+
+  *#writeFrozen(): Steps {
+    try {
+      while (this.#heads.length > 1) yield* this.#writeOldest()
+    } catch (thrown) {
+      this.#deps.log.warn(
+        { shard: this.#main.id, err: messageOf(thrown) },
+        'Cannot write hinted samples to a block: it is tried again later',
+      )
+    }
+  }
+
+  *#writeOldest(): Steps {
+    const { disk, setup, cut, openBlock, newFolder } = this.#deps
+    const { head } = this.#heads[0]!
+    const folder = newFolder()
+    const path = `${this.directory}/${folder}`
+    let block: BlockReader | null = null
+    try {
+      makeDurableDirectory(disk, path)
+      const ulid = yield* cut.whole([head.shard], path)
+      if (ulid !== null) block = openBlock(`${path}/${ulid}`)
+    } finally {
+      if (block === null) this.#remove(folder)
+    }
+
+    const announcements = head.announcements()
+    if (block !== null) this.#blocks.push({ folder, users: 1, block })
+    this.#release(this.#heads.shift()!)
+
+    const blocks = this.#blocks.map((layer) => ({ folder: layer.folder, ulid: layer.block.meta.ulid }))
+    writeCheckpoint(disk, this.directory, { hive: setup.hive ?? '', modulus: this.#main.modulus, blocks, announcements })
+  }
+
+  #release(layer: HeadLayer | BlockLayer): void {
+    if (--layer.users > 0) return
+    // Reads that hold no layers select their series again
+    this.#main.head.views.beforeRemoval()
+    if ('block' in layer) layer.block.close()
+    else layer.head.shard.head.chunks.close()
+    this.#remove(layer.folder)
+  }
+
+  #remove(name: string): void {
+    const { disk, log } = this.#deps
+    const path = `${this.directory}/${name}`
+    try {
+      if (!disk.exists(path)) return
+      disk.remove(path)
+      // A checkpoint that returned after a crash could bring back deleted samples
+      if (name === checkpointName) disk.syncDirectory(this.directory)
+    } catch (thrown) {
+      log.warn({ path, err: messageOf(thrown) }, 'Cannot remove hinted samples: the next start tries again')
+    }
+  }
+}

@@ -1,0 +1,125 @@
+// A head for the hinted records of one shard. The shard's own head, the main one, must depend on the log alone.
+import { BatchColumns, decodeWriteBatch, WriteBatchBuilder } from '../../../../protocols/bus/write-batch.ts'
+import { ByteWriter } from '../../../base/bytes.ts'
+import { growTo } from '../../../base/grow-column.ts'
+import { silentLogger } from '../../../base/logger.ts'
+import { writeReplicaTag } from '../../../model/senders/replica-tag.ts'
+import { setReplica } from '../../../pairs/record-verdicts.ts'
+import type { ChunkStore } from '../../../tsdb/head/chunk-store.ts'
+import { nextCapacity } from '../../../tsdb/head/columns.ts'
+import { ExemplarRing } from '../../../tsdb/head/exemplars.ts'
+import { Head, type HeadOptions } from '../../../tsdb/head/head.ts'
+import { countsLength } from '../../shared/counts.ts'
+import type { HintedRecord } from '../../shared/operations.ts'
+import { Shard } from '../shard.ts'
+
+const labels = new ByteWriter(1024)
+const columns = new BatchColumns()
+
+/** A head is full after this many windows of blocks. That also limits what writers must send again after a restart. */
+const windowsMax = 2
+/** Or with this many chunks for each series, because a backlog of older samples does not move the newest time. */
+const chunksPerSeriesMax = 16
+const chunksMaxLeast = 20_000
+
+export class TemporaryHead {
+  readonly shard: Shard
+  readonly #main: Shard | undefined
+  /** The shard's newest time when this head got its first sample. */
+  #startMs = -Infinity
+
+  /** @param main the shard that follows the log, if it is on this node. It knows the series that were announced earlier. */
+  constructor(id: number, main: Shard | undefined, chunks: ChunkStore, options: HeadOptions) {
+    this.#main = main
+    // Unknown refs are not logged: the hint that announced them may have been lost, and the log will deliver both records
+    this.shard = new Shard(id, new Head(chunks, options), new ExemplarRing(0), silentLogger)
+    this.shard.modulus = main?.modulus ?? 1
+    this.shard.limiter.writesBlocks = false
+    this.shard.limiter.main = main?.limiter ?? null
+  }
+
+  get isFull(): boolean {
+    const { head, maxTime } = this.shard
+    const chunksMax = Math.max(chunksMaxLeast, chunksPerSeriesMax * head.live)
+    return maxTime - this.#startMs >= windowsMax * head.options.chunkRangeMs || head.chunks.live > chunksMax
+  }
+
+  apply({ publisher, sequence, bytes }: HintedRecord): void {
+    const { shard } = this
+    if (this.#main?.hasPassed(publisher, sequence) === true || shard.hasPassed(publisher, sequence)) return
+
+    if (this.#main !== undefined) this.#copySeries(this.#main, publisher, bytes)
+    shard.apply(shard.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
+    shard.head.views.advance()
+    if (this.#startMs === -Infinity) this.#startMs = shard.maxTime
+  }
+
+  /** For each publisher, a record with its last sequence that announces its open series. A new head continues from these records. */
+  announcements(): HintedRecord[] {
+    const { head, publishers } = this.shard
+    return Array.from(publishers, ([publisher, { refs, replicas, lastSequence }]) => {
+      const builder = new WriteBatchBuilder()
+      refs.forEach((entry, ref) => {
+        if (entry === 0) return
+        const replica = replicas?.[ref] ?? 0
+        labels.length = 0
+        if (replica !== 0) writeReplicaTag(replica, labels)
+        head.writeLabels(entry - 1, labels)
+        builder.announce(ref, labels.written(), head.created[entry - 1]!)
+      })
+      return { publisher, sequence: lastSequence, bytes: builder.encode(0) }
+    })
+  }
+
+  /** @param previous the head that the announcements are from, unless that was in an earlier process. */
+  continueFrom(announcements: readonly HintedRecord[], previous: TemporaryHead | null): void {
+    const { head, publishers, limiter } = this.shard
+    for (const record of announcements) this.apply(record)
+
+    for (const series of this.shard.members()) {
+      labels.length = 0
+      head.writeLabels(series, labels)
+      limiter.addBesideMain(labels.written(), 0, labels.length)
+    }
+
+    // Each series of an HA pair stays with the server that was elected for it
+    if (previous === null) return
+    for (const [publisher, { refs }] of publishers) {
+      const before = previous.shard.publishers.get(publisher)!.refs
+      refs.forEach((entry, ref) => {
+        if (entry !== 0) head.replicas.adopt(entry - 1, previous.shard.head.replicas.row(before[ref]! - 1))
+      })
+    }
+  }
+
+  /** Copies those series of a record that were announced through the log, which only the main head knows. */
+  #copySeries(main: Shard, publisher: number, bytes: Uint8Array): void {
+    const { head, publishers, limiter } = this.shard
+    const known = main.publishers.get(publisher)
+    if (known === undefined) return
+
+    // Once the log has overtaken a publisher's hints, their refs may have been given to other series
+    const earlier = publishers.get(publisher)
+    if (earlier === undefined || earlier.lastSequence < known.lastSequence) {
+      if (earlier !== undefined) limiter.releaseAll(publisher, earlier.refs)
+      publishers.set(publisher, { refs: new Uint32Array(known.refs.length), lastSequence: 0 })
+    }
+
+    const own = publishers.get(publisher)!
+    const copy = (ref: number): void => {
+      const entry = known.refs[ref] ?? 0
+      if (entry === 0 || (own.refs[ref] ?? 0) !== 0) return
+      if (ref >= own.refs.length) own.refs = growTo(own.refs, nextCapacity(own.refs.length, ref + 1))
+      labels.length = 0
+      main.head.writeLabels(entry - 1, labels)
+      const series = head.series(labels.written(), 0, labels.length, main.id, main.head.created[entry - 1]!)
+      head.holders[series]!++
+      own.refs[ref] = series + 1
+      setReplica(own, ref, known.replicas?.[ref] ?? 0)
+      head.replicas.adopt(series, main.head.replicas.row(entry - 1))
+    }
+    const { refs, length, histograms } = decodeWriteBatch(bytes, columns)
+    for (let i = 0; i < length; i++) copy(refs[i]!)
+    for (const { ref } of histograms) copy(ref)
+  }
+}
