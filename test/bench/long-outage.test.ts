@@ -21,20 +21,39 @@ const seriesPerRequest = 1_000
 const samplesPerRequest = 20
 const stepTimeoutMs = 1_200_000
 
-/** Half of the series are constant, and the others count. A twentieth belong to pods that are replaced every hour. */
-function seriesOf(index, firstStep, startMs) {
-  const generation = index % 20 === 0 ? Math.floor((firstStep * intervalMs) / hourMs) : 0
-  const labels = { __name__: `load_${index % 199}`, job: 'load', pod: `pod-${index}-${generation}` }
-  const samples = []
-  for (let step = firstStep; step < firstStep + samplesPerRequest; step++)
-    samples.push([index % 2 === 0 ? index : step * 100 + ((step * index) % 97), startMs + step * intervalMs])
-  return { labels: Object.entries(labels), samples }
+/** The encoded samples of a series end its message. Each has three bytes of tags and length, its value, a tag, and its time. */
+const sampleLayout = { bytes: 18, valueAt: 3 }
+const encodedSeries = new Map()
+
+const encodeSeries = (labels, samples) => Buffer.from(encodeV1([{ labels: Object.entries(labels), samples }]))
+
+/**
+ * Half of the series are constant, and the others count. A twentieth belong to pods that are replaced every hour.
+ * Only the samples are written anew, because encoding everything would take as long as the server does to store it.
+ */
+function requestOf(firstSeries, firstStep, startMs) {
+  const samples = Array.from({ length: samplesPerRequest }, (_, i) => [1, startMs + (firstStep + i) * intervalMs])
+  const encodedSamples = encodeSeries({}, samples).subarray(-samplesPerRequest * sampleLayout.bytes)
+  const messages = []
+  for (let index = firstSeries; index < firstSeries + seriesPerRequest; index++) {
+    const pod = `pod-${index}-${index % 20 === 0 ? Math.floor((firstStep * intervalMs) / hourMs) : 0}`
+    if (!encodedSeries.has(pod)) encodedSeries.set(pod, encodeSeries({ __name__: `load_${index % 199}`, job: 'load', pod }, samples))
+    const message = encodedSeries.get(pod)
+    const samplesAt = message.length - encodedSamples.length
+    message.set(encodedSamples, samplesAt)
+    for (let i = 0, step = firstStep; i < samplesPerRequest; i++, step++) {
+      const value = index % 2 === 0 ? index : step * 100 + ((step * index) % 97)
+      message.writeDoubleLE(value, samplesAt + i * sampleLayout.bytes + sampleLayout.valueAt)
+    }
+    messages.push(message)
+  }
+  return compressed(Buffer.concat(messages))
 }
 
 async function writeSteps({ url }, firstStep, startMs) {
   const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
   for (let first = 0; first < seriesCount; first += seriesPerRequest) {
-    const body = compressed(encodeV1(Array.from({ length: seriesPerRequest }, (_, i) => seriesOf(first + i, firstStep, startMs))))
+    const body = requestOf(first, firstStep, startMs)
     const response = await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body })
     expect(response.status, await response.text()).toBe(204)
   }

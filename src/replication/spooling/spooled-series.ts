@@ -16,8 +16,8 @@ export class SpooledSeries {
   readonly #log: Log
   /** By shard and publisher: the series that earlier runs of this node have announced. */
   readonly #earlier: Map<number, OpenSeries>[] = []
-  /** By shard: the entries that are stored or being stored, each with the promise of its write. */
-  readonly #saved: WeakMap<OpenSeriesEntry, Promise<unknown>>[] = []
+  /** By shard: the entries that are stored or being stored. An outage of days collects too many to await each one again. */
+  readonly #saved: WeakMap<OpenSeriesEntry, Promise<void> | 'stored'>[] = []
 
   constructor(log: Log) {
     this.#log = log
@@ -74,10 +74,16 @@ export class SpooledSeries {
     const saved = (this.#saved[shard] ??= new WeakMap())
     const write = async (entry: OpenSeriesEntry): Promise<void> => {
       const { kind } = await log.append(shard, new Uint8Array(encodePeerMessage(entry)), { publisher, sequence: entry.sequence })
-      if (kind !== 'ok' && kind !== 'tooBig') saved.delete(entry)
+      if (kind === 'ok' || kind === 'tooBig') saved.set(entry, 'stored')
+      else saved.delete(entry)
     }
-    for (const entry of entries) if (!saved.has(entry)) saved.set(entry, write(entry))
-    await Promise.all(entries.map((entry) => saved.get(entry)!))
+    const writes: Promise<void>[] = []
+    for (const entry of entries) {
+      if (!saved.has(entry)) saved.set(entry, write(entry))
+      const writing = saved.get(entry)!
+      if (writing !== 'stored') writes.push(writing)
+    }
+    await Promise.all(writes)
   }
 
   close(): Promise<void> {
