@@ -66,15 +66,9 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   head.onLabels = onChange
   const jobs = new WorkerJobs(clock, setup.sliceMs)
   const ofBlocks = { disk, clock, jobs, setup, log, metrics: new BlockMetrics() }
-  const blocks: WorkerBlocks = new WorkerBlocks({
-    ...ofBlocks,
-    hintedBlocks: () => hinted.blocks(),
-    views: head.views,
-    shards,
-    manifests,
-    onChange,
-    onReload: () => damage.reconcile(),
-  })
+  const hinted: HintedRecords = new HintedRecords({ ...ofBlocks, shards, openBlock: (path) => blocks.openTemporary(path) })
+  const onReload = (): void => damage.reconcile()
+  const blocks = new WorkerBlocks({ ...ofBlocks, views: head.views, shards, manifests, hinted, onChange, onReload })
   const damage: BlockDamage = new BlockDamage({ ...ofBlocks, shards, blocks, manifests })
   const scrub = new Scrub({ ...ofBlocks, shards, blocks, damage, manifests })
   blocks.reload()
@@ -87,7 +81,6 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const snapshots = new WorkerSnapshots({ ...ofBlocks, dataDirectory: setup.dataDirectory, chunks, deletions, manifests, schedule, send })
 
   const metrics = new MetricsRegistry()
-  const hinted = new HintedRecords({ disk, clock, log, jobs, setup, shards, openBlock: (path) => blocks.openTemporary(path) })
   const recent = new RecentSamples(head, clock, setup.hive !== undefined)
   const open = new WorkerShards({
     ...ofBlocks,
@@ -133,6 +126,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     snapshot: (shard) => open.snapshot(shard),
     families: () => [...headFamilies(chunks, loader.snapshotsDamaged, snapshots), ...metrics.families()],
   }
+  const stopBackgroundWork = (): void => [jobs, scrub, schedule].forEach((part) => part.stop())
   const dispatcher = new RequestDispatcher({
     handlers: workerRequests(state),
     setup,
@@ -150,10 +144,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
       }
     },
     close: (isSaved) => {
-      jobs.stop()
-      scrub.stop()
+      stopBackgroundWork()
       dispatcher.tasks.stop()
-      schedule.stop()
       open.close(isSaved)
       hinted.close()
       blocks.close()
@@ -166,9 +158,7 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
    */
   const fail = (thrown: unknown): never => {
     hasFailed = true
-    jobs.stop()
-    scrub.stop()
-    schedule.stop()
+    stopBackgroundWork()
     clock.after(0, () => {
       throw thrown
     })

@@ -12,7 +12,7 @@ import type { Clock } from '../../ports/clock.ts'
 import { extendLateWindow, markSpooled } from '../../../protocols/bus/write-batch.ts'
 import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
 import type { AppendOutcome, Log, LogRecord } from '../../../cluster/ports.ts'
-import { logAfterMs, recentMs, retryMs } from '../../../actors/membership/timers.ts'
+import { busyPollMs, logAfterMs, recentMs, replyMs, retryMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 
 export type SpoolDependencies = Readonly<{
@@ -26,6 +26,8 @@ export type SpoolDependencies = Readonly<{
   send: Log['append']
   /** Makes a shard's spooled records visible to queries before NATS delivers them (hint-sender.ts). `keep` waits for this. */
   show: (shard: ShardId) => Promise<void>
+  /** By how many records this node's replica is behind the last one that it has sent. */
+  localLag?: (shard: ShardId) => number
   clock: Clock
   logger: Logger
 }>
@@ -36,6 +38,9 @@ const lateWindowMs = 7 * dayMs
 
 /** Scrapes give a shard this many records in about three minutes. */
 export const backlogRecordsMin = 100
+
+/** How far sending may run ahead of the replicas. */
+const aheadRecordsMax = 16
 
 /** One shard's position in the spool. */
 type ShardPosition = {
@@ -300,8 +305,20 @@ export class Spool {
         // `again` was called meanwhile, so start over with the first unapplied record.
         if (position.generation !== generation) break
         this.#accepted(shard, offset, taken!)
+        if (offset % aheadRecordsMax === 0) await this.#waitForReplicas(shard)
       }
     }
+  }
+
+  /**
+   * NATS takes records faster than replicas apply them, and rules cannot read a replica that is far behind its log. The wait is bounded,
+   * because no replica may be running.
+   */
+  async #waitForReplicas(shard: ShardId): Promise<void> {
+    const { clock, localLag } = this.#deps
+    const untilMs = clock.monotonicMs() + replyMs
+    const lag = (): number => Math.max(this.#of(shard).taken.length, localLag?.(shard) ?? 0)
+    while (lag() > aheadRecordsMax && !this.#stopped && clock.monotonicMs() < untilMs) await clock.sleep(busyPollMs)
   }
 
   async close(): Promise<void> {

@@ -41,8 +41,8 @@ export type WorkerBlocksDependencies = Readonly<{
   onChange: () => void
   onReload: () => void
   manifests: Manifests
-  /** Lists of labels and series include these blocks. */
-  hintedBlocks?: () => readonly BlockReader[]
+  /** Lists of labels and series include the blocks of hinted records. */
+  hinted?: Readonly<{ blocks(): readonly BlockReader[] }>
 }>
 
 export class WorkerBlocks {
@@ -55,7 +55,7 @@ export class WorkerBlocks {
   readonly #onChange: () => void
   readonly #onReload: () => void
   readonly #manifests: Manifests
-  readonly #hintedBlocks: () => readonly BlockReader[]
+  readonly #hinted: WorkerBlocksDependencies['hinted']
   readonly #cache: PageCache
   readonly #blocks = new Map<string, BlockReader>()
   readonly #foreign: ForeignBlocks
@@ -63,18 +63,7 @@ export class WorkerBlocks {
   /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
   readonly broken = new Map<string, Readonly<{ why: string; meta: BlockMeta | null }>>()
 
-  constructor({
-    disk,
-    views,
-    setup,
-    log,
-    metrics,
-    shards,
-    onChange,
-    onReload,
-    manifests,
-    hintedBlocks = () => [],
-  }: WorkerBlocksDependencies) {
+  constructor({ disk, views, setup, log, metrics, shards, onChange, onReload, manifests, hinted }: WorkerBlocksDependencies) {
     this.#disk = disk
     this.#views = views
     this.#setup = setup
@@ -84,7 +73,7 @@ export class WorkerBlocks {
     this.#onChange = onChange
     this.#onReload = onReload
     this.#manifests = manifests
-    this.#hintedBlocks = hintedBlocks
+    this.#hinted = hinted
     const { memory = memoryBudget(Infinity), workers = 1 } = setup
     this.#cache = new PageCache(cacheBytes(memory, 'blockPages', pageCacheBytes * workers) / workers)
     this.#foreign = new ForeignBlocks({
@@ -349,7 +338,7 @@ export class WorkerBlocks {
     // In a hive, shard 0 may have imported a foreign block that other shards still read.
     const isListed = (block: BlockReader): boolean =>
       isForeign(block.meta) && this.#setup.hive !== undefined ? this.#readersOf(block).length > 0 : this.#shards.has(shardOf(block.meta))
-    for (const block of [...this.all(), ...this.#hintedBlocks()]) {
+    for (const block of [...this.all(), ...(this.#hinted?.blocks() ?? [])]) {
       if (endMs < block.meta.minTime || startMs >= block.meta.maxTime || !isListed(block)) continue
       for (const matchers of selectors.length === 0 ? [[]] : selectors) yield [block, matchers]
     }

@@ -2,6 +2,7 @@
 import { expect, it, vi } from 'vitest'
 import { recentMs } from '../../../actors/membership/timers.ts'
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
+import { BatchColumns, decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { Spool } from '../../../src/replication/spooling/spool.ts'
@@ -111,4 +112,33 @@ it.each([
   expect(sent).toEqual(expected)
   // A record that was sent again stays until the new log's replicas have applied it
   expect(spool.isTrimmed(0)).toBe(expected.length === 0)
+})
+
+it.each([
+  { name: 'as fast as replicas apply it', isAcked: true, sent: 200 },
+  { name: 'slowly while no replica applies it', isAcked: false, sent: 32 },
+])('sends a backlog $name', async ({ isAcked, sent }) => {
+  const { clock, nats, hiveLog, write } = await writer()
+  nats.isDown = true
+  for (let i = 0; i < 200; i++) await write(10)
+  nats.isDown = false
+  if (isAcked) nats.beforeResponse = (offset) => hiveLog.writer(0).ack(offset)
+  await clock.advance(900)
+  expect(nats.accepted).toHaveLength(sent)
+  await clock.advance(15_000)
+  expect(nats.accepted).toHaveLength(200)
+})
+
+it.each([
+  { waitedDays: 1, windowDays: 7 },
+  { waitedDays: 30, windowDays: 31 },
+])('lets a record that has waited for $waitedDays days be $windowDays days late', async ({ waitedDays, windowDays }) => {
+  const dayMs = 86_400_000
+  const { clock, nats, hiveLog } = await writer()
+  const append = vi.spyOn(nats, 'append')
+  nats.isDown = true
+  void hiveLog.append(0, new WriteBatchBuilder().encode(clock.nowMs() - waitedDays * dayMs), { publisher: 1, sequence: 1 })
+  await clock.advance(2_000)
+  const { outOfOrderWindowMs } = decodeWriteBatch(append.mock.lastCall[1], new BatchColumns())
+  expect(outOfOrderWindowMs / dayMs).toBeCloseTo(windowDays)
 })
