@@ -14,8 +14,10 @@ import {
   tokenLine,
   tokenOf,
 } from '../support/access/guarded.ts'
+import { exchange } from '../support/net/raw-http.ts'
 import { until } from '../support/processes.ts'
 import { ServerHome } from '../support/server.ts'
+import { habits, spellings } from '../twin/http/requests.ts'
 
 const access = {
   proxy: { from: ['127.0.0.2/32'], user_header: 'X-Forwarded-Email', groups_header: 'X-Forwarded-Groups' },
@@ -70,6 +72,21 @@ describe.each(shapes)('%s', (_, count) => {
     }
     expect(wrong).toEqual([])
   })
+
+  it('demands it for every spelling of a path, and of requests that are rewritten', async () => {
+    const wrong = []
+    for (const { program, method, url, right } of routes.filter(({ right }) => !['none', 'login'].includes(right))) {
+      const call = { method, path: url, headers: [`Authorization: ${bearer(right === 'read' ? 'write' : 'read').Authorization}`] }
+      const rewritten = await exchange(node[program], habits['LF alone']({ ...call, query: 'city=Köln' }))
+      if (rewritten.status !== 403) wrong.push(`${program} ${method} ${url}, rewritten: ${rewritten.status}`)
+
+      for (const path of Object.values(spellings).map((spell) => spell(url))) {
+        const { status } = await exchange(node[program], habits.plain({ ...call, path }))
+        if (![301, 307, 403, 404, 405].includes(status)) wrong.push(`${program} ${method} ${path}: ${status}`)
+      }
+    }
+    expect(wrong).toEqual([])
+  }, 120_000)
 
   it('shows the problems of a failed reload only to administrators', async () => {
     node.write('prometheus.yml', 'globel: {}')

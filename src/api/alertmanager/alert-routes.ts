@@ -89,7 +89,7 @@ async function listAlerts(backend: AlertmanagerBackend, form: Form, clock: EdgeC
   const found: Readonly<{ alert: Alert; suppression: Suppression; receivers: readonly string[] }>[] = []
   await inSlices(backend.alerts(), clock, (alert) => {
     const receivers = backend.routesOf(alert.identity.labels).map(({ receiver }) => receiver)
-    if (!receivers.some(isChosen)) return
+    if (!isChosen(receivers)) return
     const suppression = filter(alert)
     if (suppression !== null) found.push({ alert, suppression, receivers })
   })
@@ -112,7 +112,7 @@ async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeC
   await inSlices(backend.groups(), clock, (group) => {
     const { receiver } = group.route
     const mutedBy = backend.mutedBy(group)
-    if (!isChosen(receiver)) return
+    if (!isChosen([receiver])) return
     const alerts = [...group.alerts()].filter(({ endsAt }) => endsAt.ms >= nowMs).sort(compareAlerts)
     const kept = alerts.flatMap((alert) => {
       const suppression = filter(alert)

@@ -115,6 +115,7 @@ export function alertmanagerSurface(
     corsOrigin: options.corsOrigin,
     corsWrites: true,
     apiPrefix,
+    apiV2Prefix: apiPrefix,
     errorResponse,
     notFound: (path, method, allowed) =>
       allowed.length > 0

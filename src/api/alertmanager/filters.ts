@@ -18,8 +18,11 @@ export function matchersOf(form: Form, name: string, mode: MatcherMode): readonl
   })
 }
 
-/** Selects receivers by name with `receiver=`, a regular expression, and `receiver_matchers=`, for the receivers' labels. */
-export function receiverFilter(backend: AlertmanagerBackend, form: Form): (receiver: string) => boolean {
+/**
+ * Tests the receivers of an alert or group with `receiver=`, a regular expression for a name, and `receiver_matchers=`, for the labels.
+ * As in Alertmanager, each parameter may be satisfied by another receiver.
+ */
+export function receiverFilter(backend: AlertmanagerBackend, form: Form): (receivers: readonly string[]) => boolean {
   const pattern = form.first('receiver')
   const matchers = matchersOf(form, 'receiver_matchers', backend.matcherMode)
   if (pattern === '' && matchers.length === 0) return () => true
@@ -29,10 +32,9 @@ export function receiverFilter(backend: AlertmanagerBackend, form: Form): (recei
   } catch (thrown) {
     throw new PromhiveError('BAD_REQUEST', `failed to parse receiver param: ${messageOf(thrown)}`, {}, thrown)
   }
-  const chosen = new Set(
-    allReceivers(backend)
-      .filter(({ name, labels }) => regex.test(name) && matchesAll(matchers, labelsFromObject(labels)))
-      .map(({ name }) => name),
-  )
-  return (receiver) => chosen.has(receiver)
+
+  const all = allReceivers(backend)
+  const byName = new Set(all.map(({ name }) => name).filter((name) => regex.test(name)))
+  const byLabels = new Set(all.filter(({ labels }) => matchesAll(matchers, labelsFromObject(labels))).map(({ name }) => name))
+  return (receivers) => receivers.some((name) => byName.has(name)) && receivers.some((name) => byLabels.has(name))
 }

@@ -1,6 +1,6 @@
 // The Fastify application of a program. Hooks run in this order, and each may send the response instead of the handler:
 //
-//   all requests   web configuration (rate limit, headers, users) ─▶ redirect of unclean paths
+//   all requests   spelling of the path ─▶ web configuration (rate limit, headers, users) ─▶ redirect of unclean paths
 //   routes         metrics and tracing ─▶ CORS and CSRF ─▶ caller ─▶ readiness ─▶ right ─▶ handler ─▶ compression  (routes-plugin.ts)
 //
 // Hooks find the properties of a route in `request.routeOptions.config`.
@@ -8,6 +8,7 @@ import type { IncomingMessage } from 'node:http'
 import { fastify, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { failure, plainError, type ApiResponse } from './envelope.ts'
 import { uncleanPathResponse, notFoundResponse } from './not-found.ts'
+import { canonicalUrl } from './path-spellings.ts'
 import { MemoryRefusal } from './request-memory.ts'
 import { send } from './responder.ts'
 import { routesPlugin, type RouteDependencies } from './routes-plugin.ts'
@@ -20,9 +21,9 @@ export type AppDependencies = RouteDependencies & Readonly<{ guard: WebGuard; pe
 export async function buildApp(surface: Surface, dependencies: AppDependencies): Promise<FastifyInstance> {
   const { guard, peers } = dependencies
   const apiPath = prefixOf(surface) + surface.apiPrefix
-  const admit = ({ raw, url }: FastifyRequest, reply: FastifyReply, next: () => void): void => {
+  const admit = ({ raw, method, url }: FastifyRequest, reply: FastifyReply, next: () => void): void => {
     const finish = (rejection: ApiResponse | null): void => {
-      const response = rejection ?? uncleanPathResponse(url, surface)
+      const response = rejection ?? uncleanPathResponse(method, url, surface)
       if (response === null) next()
       else send(reply, response)
     }
@@ -31,7 +32,8 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
     else finish(rejection)
   }
 
-  const app = fastify({
+  const app: FastifyInstance = fastify({
+    rewriteUrl: ({ method, url }) => canonicalUrl(app, method!, url!, surface),
     exposeHeadRoutes: false,
     // Recovering the storage may block this thread for longer than any timeout.
     pluginTimeout: 0,

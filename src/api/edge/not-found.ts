@@ -1,15 +1,18 @@
 // Responses to requests that match no route, like those of Go's servers: a redirect if the intended path is clear, else 404 or 405.
+// OPTIONS gets the methods of its path, because HAProxy checks health that way.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { pathOf } from '../../base/url-path.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
+import { isInApiV2 } from './path-spellings.ts'
 import { prefixOf, splitUrl, type Surface } from './routes.ts'
 
 /** Double slashes, and the segments `.` and `..`, which result from joining a prefix and a path carelessly. */
 const unclean = /\/(?:\/|\.\.?(?:\/|$))/
 
 /** Redirects to the clean form of a path, like Go's ServeMux. Null if the path is clean. */
-export function uncleanPathResponse(url: string, surface: Surface): ApiResponse | null {
+export function uncleanPathResponse(method: string, url: string, surface: Surface): ApiResponse | null {
   const { path } = splitUrl(url)
+  if (method === 'OPTIONS' && url === '*') return optionsResponse([])
   // Fastify's router skips the first character, and would take `*` for `/`.
   if (!path.startsWith('/')) return plainError(404, '404 page not found')
   if (!unclean.test(path)) return null
@@ -26,19 +29,29 @@ export function uncleanPathResponse(url: string, surface: Surface): ApiResponse 
   return redirect(307, location, `<a href="${location.replaceAll('&', '&amp;')}">Temporary Redirect</a>.\n\n`)
 }
 
-/** Distinguishes a wrong method, an additional or missing slash, a missing prefix, and an unknown path. */
+/** Distinguishes a wrong method, an additional or missing slash, capital letters, a missing prefix, and an unknown path. */
 export function notFoundResponse({ server, method, url }: FastifyRequest, surface: Surface): ApiResponse {
   const prefix = prefixOf(surface)
   const { path } = splitUrl(url)
-  const moved = (to: string): ApiResponse => redirect(method === 'GET' ? 301 : 308, to + url.slice(path.length))
+  const moved = (to: string): ApiResponse => redirect(method === 'GET' ? 301 : 307, to + url.slice(path.length))
   if (prefix !== '' && path === '/' && method === 'GET') return redirect(302, prefix, `<a href="${prefix}">Found</a>.\n\n`)
   if (prefix !== '' && path === prefix) return moved(`${pathOf(surface.externalUrl) || prefix}/`)
+
+  const answersOptions = method === 'OPTIONS' && !isInApiV2(path, surface)
+  const routed = answersOptions
+    ? server.supportedMethods.filter((other) => server.findRoute({ method: other, url: path, constraints: {} }) !== null)
+    : []
+  if (routed.length > 0) return optionsResponse(routed)
+  if (answersOptions && path === '/') return optionsResponse(['GET'])
+
   const isApi = path.startsWith(prefix + surface.apiPrefix)
   const allowed = server.supportedMethods.filter((other) => hasRoute(server, other, path)).sort()
   if (allowed.length > 0)
     return isApi ? surface.notFound(path, method, allowed) : plainError(405, 'Method Not Allowed', { Allow: allowed.join(', ') })
-  const other = path.endsWith('/') ? path.slice(0, -1) : `${path}/`
-  if (other !== '' && hasRoute(server, method, other)) return moved(locationOf(other, path, surface))
+
+  const otherEnd = path.endsWith('/') ? path.slice(0, -1) : `${path}/`
+  const intended = [otherEnd, path.toLowerCase(), otherEnd.toLowerCase()].find((other) => other !== '' && hasRoute(server, method, other))
+  if (intended !== undefined) return moved(locationOf(intended, path, surface))
   return isApi ? surface.notFound(path, method, []) : plainError(404, '404 page not found')
 }
 
@@ -59,6 +72,10 @@ function locationOf(to: string, from: string, surface: Surface): string {
 function hasRoute(app: FastifyInstance, method: string, url: string): boolean {
   const found = app.findRoute({ method, url, constraints: {} })
   return found !== null && Object.entries(found.params).every(([name, value]) => name !== '*' && value !== '')
+}
+
+function optionsResponse(methods: readonly string[]): ApiResponse {
+  return { status: 200, contentType: '', body: '', headers: { Allow: [...methods, 'OPTIONS'].sort().join(', ') } }
 }
 
 function redirect(status: number, location: string, body = ''): ApiResponse {

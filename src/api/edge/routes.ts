@@ -34,6 +34,8 @@ export type Surface = Readonly<{
   corsWrites?: boolean
   /** The beginning of the API's paths: `/api/v1/`. */
   apiPrefix: string
+  /** Where Alertmanager's API v2 is served, whose router ignores a trailing slash and does not answer OPTIONS. */
+  apiV2Prefix?: string
   /** Returns the response that replaces the handler's while a route must not be served, else null. */
   unavailable?: (route: Partial<Route>) => ApiResponse | null
   /** Returns the response for an error of a handler. */

@@ -18,7 +18,8 @@ import { listenTcp } from '../../ports/node/net/listen.ts'
 import type { AccessSource } from './access/options.ts'
 import { RequestPool } from './request-memory.ts'
 import { ResponseMemory } from './response-memory.ts'
-import { takeBareLines, withReadTimeout } from './bare-lines.ts'
+import { allowHalfClose } from './half-close.ts'
+import { handleRejectedRequests } from './rejected-requests.ts'
 import { Connections, type ListenerCounts } from './connections.ts'
 import { http2Limits, Http2Sessions, http2WithoutTls, type OnRequest } from './http-two.ts'
 import type { EdgeClock, PeerEndpoint, Surface } from './routes.ts'
@@ -103,7 +104,8 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
     app.routing(request, response)
   }
   const takeHttp2 = options.http2WithoutTls === true ? http2WithoutTls(headerBytesMax, onRequest, sessions) : undefined
-  const onBareRequest = withReadTimeout(onRequest, clock, options.readTimeoutMs)
+  const lastResponse = (socket: object) => connections.lastResponse(socket)
+  const ofRejected = { onRequest, clock, headerBytesMax, readTimeoutMs: options.readTimeoutMs, lastResponse }
   const servers: Server[] = []
   try {
     const addresses: string[] = []
@@ -113,7 +115,8 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
       const server = makeServer(options, file, onRequest, logger, sessions)
       connections.watch(server)
       const isSecure = 'setSecureContext' in server
-      takeBareLines(server, onBareRequest, (socket) => connections.lastResponse(socket), isSecure ? undefined : takeHttp2)
+      handleRejectedRequests(server, { ...ofRejected, takeOther: isSecure ? undefined : takeHttp2 })
+      if (!isSecure) allowHalfClose(server, clock, lastResponse)
       servers.push(server)
       addresses[index] = await listen(server, address, addresses)
       logger.info({ address: addresses[index], tls: isSecure }, 'Listening on')

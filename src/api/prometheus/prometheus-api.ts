@@ -135,6 +135,7 @@ function prometheusSurface(edge: Edge): Surface {
     routePrefix: options.routePrefix,
     externalUrl: options.externalUrl,
     corsOrigin: options.corsOrigin,
+    apiV2Prefix: '/alertmanager/api/v2/',
     apiPrefix,
     errorResponse,
     parseSelector: (text) => backend.language.selector(text),

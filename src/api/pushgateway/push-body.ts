@@ -1,4 +1,5 @@
 // Reads the body of a push: the text format, or protobuf if the content type says so; optionally compressed with gzip or framed snappy.
+import { isUtf8 } from 'node:buffer'
 import { crc32c } from '../../base/crc32c.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { readPushedProtobuf, readPushedText, type PushedFamily } from '../../../protocols/exposition/families.ts'
@@ -11,9 +12,10 @@ export type PushBody = Readonly<{ bytesReceived: number; /** Throws SCRAPE where
 
 const bytesMax = 64 << 20
 const unpackedBytesMax = 256 << 20
+const otherCompressions = ['br', 'deflate', 'zstd']
 
 /**
- * Throws TOO_LARGE or MemoryRefusal, and DECODE if the encoding is unknown or the compressed data is invalid.
+ * Throws TOO_LARGE or MemoryRefusal, and DECODE if the compression is not supported or the compressed data is invalid.
  * @param utf8Names whether metrics and labels may have names outside the legacy alphabet.
  */
 export async function readPush({ raw, memory }: BodySource, utf8Names: boolean): Promise<PushBody> {
@@ -39,10 +41,13 @@ export async function readPush({ raw, memory }: BodySource, utf8Names: boolean):
 
 /** Always returns a copy, because the body's memory is reused. */
 async function unpacked(bytes: Uint8Array, encoding: string, memory: RequestMemory): Promise<Uint8Array> {
-  if (encoding === '' || encoding === 'identity') return Uint8Array.from(bytes)
   if (encoding === 'gzip') return decompress(encoding, Uint8Array.from(bytes), unpackedBytesMax, memory)
   if (encoding === 'snappy') return unframed(bytes, memory)
-  throw new PromhiveError('DECODE', `content encoding ${JSON.stringify(encoding)} is not supported: use gzip or snappy`)
+
+  // Pushgateway ignores all other values, and some clients send their charset here. A text that is really compressed gets a clear error.
+  if (otherCompressions.includes(encoding) && !isUtf8(bytes))
+    throw new PromhiveError('DECODE', `content encoding ${JSON.stringify(encoding)} is not supported: use gzip or snappy`)
+  return Uint8Array.from(bytes)
 }
 
 /** The framing format of snappy: (kind, length in 3 bytes, CRC and data)… Source: google/snappy framing_format.txt. */

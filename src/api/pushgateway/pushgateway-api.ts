@@ -116,6 +116,8 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     backend.quit()
     return plain(200, 'Requesting termination... Goodbye!')
   }
+  // The routes of pushes match /metrics/ too, so it would not be redirected
+  const scrapePaths = options.telemetryPath === '/metrics' ? ['/metrics', '/metrics/'] : [options.telemetryPath]
   const corsWrites = options.corsOrigin !== ''
   const cors = { api: corsWrites, compress: false }
   const preflights = corsWrites ? ['/metrics/*', '/api/v1/*'] : []
@@ -140,7 +142,7 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
       route(['PUT', 'POST'], '/metrics/*', 'write', 'push', push, { ...cors, ownBody: true, forTenants: true }),
       route(['DELETE'], '/metrics/*', 'write', 'delete', remove, { ...cors, forTenants: true }),
       route(['GET', 'HEAD'], '/metrics/*', 'login', 'push', () => plainError(405, 'Method Not Allowed')),
-      route(['GET'], options.telemetryPath, 'read', '', scrape, { compress: true, forTenants: true }),
+      ...scrapePaths.map((path) => route(['GET'], path, 'read', '', scrape, { compress: true, forTenants: true })),
       route(['GET'], '/', 'read', 'status', page, { compress: true, forTenants: true }),
       route(['GET'], '/status', 'read', 'status', page, { compress: true, forTenants: true }),
       route(['GET', 'HEAD'], '/-/healthy', 'none', 'healthy', () => plain(200, 'OK')),
@@ -164,6 +166,7 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
             ),
           ]
         : []),
+      ...(corsWrites ? [] : [route(['OPTIONS'], '/api/v1/*', 'none', '', () => plain(200, ''), { api: true })]),
       ...preflights.map((path) => ({ ...preflightRoute(path, 'GET, POST, PUT, DELETE'), label: '' })),
     ],
   }

@@ -227,6 +227,22 @@ describe('clients', () => {
       expect(await talk(api, [`POST /api/v1/query HTTP/1.1\nHost: x\n${form}\nContent-Length: 8\n\nquery`])).toMatch(/^HTTP\/1\.1 408 /)
     }))
 
+  const healthy = 'GET /-/healthy HTTP/1.1\r\nHost: x\r\n\r\n'
+  const unencoded = 'GET /-/ready?city=Köln HTTP/1.1\r\nHost: x\r\n\r\n'
+  const post = `POST /api/v1/query HTTP/1.1\nHost: x\n${form}\nContent-Length: 8\n`
+  it.each([
+    { name: 'is served on a used connection', parts: [healthy, unencoded], statuses: ['200', '200'] },
+    { name: 'is served if its URL comes in two packets', parts: [unencoded.slice(0, 21), unencoded.slice(21)], statuses: ['200'] },
+    { name: 'is the last of its connection', parts: [unencoded + healthy], statuses: ['200'] },
+    { name: 'is refused with two different lengths', parts: [`${post}Content-Length: 9\n\nquery=up`], statuses: ['400'] },
+    { name: 'is refused with a length and chunks', parts: [`${post}Transfer-Encoding: chunked\n\n0\r\n\r\n`], statuses: ['400'] },
+    { name: 'is refused with a control character', parts: [unencoded.replace('ö', '\x01')], statuses: ['400'] },
+    { name: 'is refused with too large a head', parts: [post, 'x'.repeat(1 << 20)], statuses: ['431'] },
+    { name: 'is ended if its head does not arrive', parts: [post], options: { readTimeoutMs: 100 }, statuses: ['408'] },
+  ])('a request that must be rewritten $name', ({ parts, options = {}, statuses }) =>
+    withRig(options, async ({ api }) => expect((await talk(api, parts)).match(/(?<=HTTP\/1\.1 )\d+/g)).toEqual(statuses)),
+  )
+
   it('a request behind another one is not taken for one with bare line feeds', () =>
     withRig({}, async ({ api }) => {
       const text = await talk(api, ['GET /-/healthy HTTP/1.1\r\nHost: x\r\n\r\nGET /-/ready HTTP/1.1\n\n'])
@@ -533,7 +549,7 @@ describe('requests as they really come', () => {
   it.each([
     ['/-/%68ealthy', 200],
     ['/api/v1/l%61bel/%6aob/values', 200],
-    ['/-%2Fhealthy', 404],
+    ['/-%2Fhealthy', 200],
     ['/-/%zz', 400],
   ])('%s, which is escaped needlessly, has status %i', (path, status) =>
     withRig({}, async ({ url }) => expect((await raw(url + path)).status).toBe(status)),

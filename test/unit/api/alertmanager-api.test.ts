@@ -56,6 +56,11 @@ it.each([
   ['/api/v2/alerts?receiver=bas', []],
   ['/api/v2/alerts?receiver=bas.', ['Quiet']],
   ['/api/v2/alerts?receiver_matchers=owner%3Dx', ['Crit', 'Warn']],
+  ['/api/v2/alerts?receiver=b&receiver_matchers=owner%3Dx', ['Crit', 'Warn']],
+  ['/api/v2/alerts?receiver=base&receiver_matchers=owner%3Dx', []],
+  ['/api/v2/alerts?receiver_matchers=name%3Db&receiver_matchers=owner%3Dx', []],
+  ['/api/v2/alerts?receiver=a&receiver_matchers=name%3Db&inhibited=false', ['Crit']],
+  ['/api/v2/alerts/groups?receiver=b&receiver_matchers=owner%3Dx', []],
   ['/api/v2/alerts?filter=a', 'bad matcher format: a'],
   ['/api/v2/alerts?receiver=(', expect.stringContaining('failed to parse receiver param')],
 ])('%s', async (path, expected) => {

@@ -1,0 +1,29 @@
+// `nc` and some versions of BusyBox' `wget` end their side of the connection after the request, and still read the response. On the wire,
+// that looks like a client that has given up, whose query must be cancelled at once. So only requests that look like theirs get more time.
+import type { ServerResponse } from 'node:http'
+import type { Server, Socket } from 'node:net'
+import type { EdgeClock } from './routes.ts'
+
+const graceMs = 10_000
+
+/** For servers without TLS. @param lastResponse returns the last response on a connection; null if there was no request. */
+export function allowHalfClose(server: Server, clock: EdgeClock, lastResponse: (socket: object) => ServerResponse | null): void {
+  // With this property, Node ends a half-closed connection after the pending response instead of at once
+  Object.assign(server, { httpAllowHalfOpen: true })
+
+  server.on('connection', (socket: Socket) =>
+    socket.once('end', () => {
+      const response = lastResponse(socket)
+      if (response === null || response.writableFinished || !isForScript(response)) return void socket.end()
+
+      const timer = clock.after(graceMs, () => socket.end())
+      socket.once('close', () => timer.cancel())
+    }),
+  )
+}
+
+/** Browsers and HTTP libraries accept compression, or keep their connections and say so or give their name. */
+function isForScript({ req: { headers }, shouldKeepAlive }: ServerResponse): boolean {
+  if (headers['accept-encoding'] !== undefined) return false
+  return !shouldKeepAlive || (headers['user-agent'] === undefined && headers.connection === undefined)
+}

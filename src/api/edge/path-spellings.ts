@@ -1,0 +1,26 @@
+// Spellings of a path that Go's routers serve without a redirect. They are rewritten before routing, so that all hooks see the route itself,
+// and a spelling needs the same rights.
+import type { FastifyInstance } from 'fastify'
+import { prefixOf, splitUrl, type Surface } from './routes.ts'
+
+const unusual = /#|%2f|[^/]\/$/i
+
+export function canonicalUrl(app: FastifyInstance, method: string, url: string, surface: Surface): string {
+  const given = splitUrl(url).path
+  if (!unusual.test(given)) return url
+
+  // Fastify would end the path at `#`, and push to another group
+  let path = given.replaceAll('#', '%23')
+  if (isInApiV2(path, surface)) path = path.replace(/(?<!\/)\/$/, '')
+
+  // In a parameter, such as the name of a rule group, an encoded slash belongs to the value
+  const isRouted = (one: string): boolean => app.findRoute({ method, url: one, constraints: {} }) !== null
+  const decoded = path.replace(/%2f/gi, '/')
+  if (!isRouted(path) && (isRouted(decoded) || method === 'OPTIONS')) path = decoded
+
+  return path + url.slice(given.length)
+}
+
+export function isInApiV2(path: string, surface: Surface): boolean {
+  return surface.apiV2Prefix !== undefined && path.startsWith(prefixOf(surface) + surface.apiV2Prefix)
+}

@@ -1,0 +1,152 @@
+// Handles the requests that Node's parser rejects. Go's server accepts some of them, which come from scripts and old clients. Only these
+// have a cost: the parser returns the rejected bytes, their head is rewritten (request-head.ts), and a second server gets the connection.
+import type { RequestListener, ServerResponse } from 'node:http'
+import type { Server, Socket } from 'node:net'
+import { allowHalfClose } from './half-close.ts'
+import { RequestHead, requestLine } from './request-head.ts'
+import type { EdgeClock } from './routes.ts'
+
+type Rejection = Readonly<{ code?: string; rawPacket?: Buffer; bytesParsed?: number }>
+type ParserError = Error & Rejection
+
+const { createServer } = process.getBuiltinModule('node:http')
+const { Duplex } = process.getBuiltinModule('node:stream')
+
+const rewritableCodes: ReadonlySet<string> = new Set([
+  // A missing CR: after the version, after a header, and in the empty line
+  'HPE_INVALID_VERSION',
+  'HPE_CR_EXPECTED',
+  'HPE_INVALID_HEADER_TOKEN',
+  // Unencoded letters
+  'HPE_INVALID_URL',
+  // A repeated length
+  'HPE_UNEXPECTED_CONTENT_LENGTH',
+])
+const badStatus: Readonly<Record<string, string>> = {
+  HPE_HEADER_OVERFLOW: '431 Request Header Fields Too Large',
+  HPE_CHUNK_EXTENSIONS_OVERFLOW: '413 Payload Too Large',
+  ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
+}
+
+export type RejectedRequestOptions = Readonly<{
+  onRequest: RequestListener
+  clock: EdgeClock
+  headerBytesMax: number
+  /** 0: no limit. */
+  readTimeoutMs: number
+  /** Returns the last response on a connection; null if there was no request. */
+  lastResponse: (socket: object) => ServerResponse | null
+  /** Tries to serve a connection that the parser rejected for another reason; `rest` is not parsed yet. */
+  takeOther: ((code: string, rest: Uint8Array, socket: Socket) => boolean) | undefined
+}>
+
+export function handleRejectedRequests(server: Server, options: RejectedRequestOptions): void {
+  const { onRequest, clock, headerBytesMax, readTimeoutMs, lastResponse, takeOther } = options
+
+  // This server has no port: it gets connections that the other server has accepted
+  const second = createServer({ maxHeaderSize: headerBytesMax }, withReadTimeout(onRequest, clock, readTimeoutMs))
+  second.on('clientError', ({ code = '' }: ParserError, stream) => refuse(stream, code, lastResponse(stream)))
+  allowHalfClose(second, clock, lastResponse)
+
+  /** Sockets that another server serves. The first one still has a timer for the rejected request. */
+  const handedOver = new WeakSet<Socket>()
+  server.on('clientError', ({ bytesParsed = 0, code = '', rawPacket }: ParserError, socket: Socket) => {
+    if (handedOver.has(socket)) return
+    const response = lastResponse(socket)
+
+    if (rawPacket !== undefined && isRewritable({ code, rawPacket, bytesParsed }, response)) {
+      handedOver.add(socket)
+      readHead(socket, rawPacket, options, (request) => second.emit('connection', servedAgain(socket, request)))
+    } else if (rawPacket !== undefined && response === null && takeOther?.(code, rawPacket.subarray(bytesParsed), socket) === true) {
+      handedOver.add(socket)
+    } else refuse(socket, code, response)
+  })
+}
+
+function isRewritable({ code, rawPacket, bytesParsed }: Required<Rejection>, previous: ServerResponse | null): boolean {
+  if (!rewritableCodes.has(code)) return false
+  const text = rawPacket.toString('latin1')
+  const line = requestLine.exec(text)?.[0]
+
+  // A long URL may continue in the next packet
+  if (previous === null) return line !== undefined || /^[A-Z]+ \/[!-~\x80-\xff]*$/.test(text)
+
+  // On a used connection, a packet may begin with an earlier request or its body, unless the rejected URL is in its first line
+  return previous.writableFinished && code === 'HPE_INVALID_URL' && line !== undefined && bytesParsed < line.length
+}
+
+/** Takes the socket from the parser, and reads the rest of the request's head. */
+function readHead(socket: Socket, first: Buffer, options: RejectedRequestOptions, onRewritten: (request: Buffer) => void): void {
+  const { clock, readTimeoutMs, headerBytesMax } = options
+  const head = new RequestHead()
+  const timer = readTimeoutMs === 0 ? null : clock.after(readTimeoutMs, () => fail('ERR_HTTP_REQUEST_TIMEOUT'))
+
+  function stopReading(): void {
+    timer?.cancel()
+    socket.off('data', add).off('end', fail)
+  }
+  function fail(code = ''): void {
+    stopReading()
+    refuse(socket, code, null)
+  }
+  function add(packet: Buffer): void {
+    const request = head.add(packet)
+    if (request === 'invalid') fail()
+    else if (request !== 'incomplete') {
+      stopReading()
+      onRewritten(request)
+    } else if (head.length > headerBytesMax) fail('HPE_HEADER_OVERFLOW')
+  }
+
+  for (const event of ['data', 'end', 'error', 'drain', 'timeout']) socket.removeAllListeners(event)
+  socket.on('error', () => socket.destroy())
+  socket.on('data', add).on('end', fail).on('close', stopReading)
+  add(first)
+}
+
+function refuse(socket: InstanceType<typeof Duplex>, code: string, response: ServerResponse | null): void {
+  // Bytes after the last request of a connection do not make that request invalid, and its response closes the connection
+  if (code === 'HPE_CLOSED_CONNECTION') return
+
+  // Like Node's default handler: a response in progress must not be mixed with another one
+  if (socket.writable && (response === null || response.writableFinished || !response.headersSent))
+    socket.write(`HTTP/1.1 ${badStatus[code] ?? '400 Bad Request'}\r\nConnection: close\r\n\r\n`)
+  socket.end(() => socket.destroy())
+}
+
+/** Ends requests whose body does not arrive in time. Node does this only for servers that listen on a port. */
+function withReadTimeout(onRequest: RequestListener, clock: EdgeClock, timeoutMs: number): RequestListener {
+  if (timeoutMs === 0) return onRequest
+  return (request, response) => {
+    const { socket } = request
+    const timer = clock.after(timeoutMs, () => {
+      if (request.complete) return
+      if (!response.headersSent) socket.write('HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n')
+      socket.destroy()
+    })
+    socket.once('close', () => timer.cancel())
+    onRequest(request, response)
+  }
+}
+
+/** A stream over the same connection that begins with these bytes. */
+function servedAgain(socket: Socket, request: Buffer): InstanceType<typeof Duplex> {
+  const stream = new Duplex({
+    read: () => void socket.resume(),
+    write: (chunk: Buffer, _encoding, done) => void socket.write(chunk, done),
+    final: (done) => void socket.end(done),
+    destroy: (thrown, done) => {
+      socket.destroy()
+      done(thrown)
+    },
+  })
+  for (const name of ['remoteAddress', 'remotePort', 'localPort', 'encrypted'] as const)
+    Object.defineProperty(stream, name, { value: (socket as unknown as Record<string, unknown>)[name] })
+  socket.on('data', (chunk: Buffer) => {
+    if (!stream.push(chunk)) socket.pause()
+  })
+  socket.on('end', () => stream.push(null))
+  socket.on('close', () => stream.destroy())
+  stream.push(request)
+  return stream
+}
