@@ -73,13 +73,7 @@ export function unknownOriginOf(
     disk.remove(path)
     disk.syncDirectory(directory)
   }
-  return disk.exists(path) ? { hasSamples, isInHive, settle } : null
-}
-
-/** Whether the storage was restored from a backup, and has made no claim since. */
-export function isRestoredBackup(files: Files): boolean {
-  const { tokens, renewedMs } = identityOf(files)
-  return tokens.length === 0 && renewedMs > 0
+  return disk.exists(path) ? { isInHive, settle } : null
 }
 
 /** Gives an id to a storage that runs without a bucket. It is then no empty disk, which might replace any server in a bucket. */

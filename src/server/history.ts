@@ -46,8 +46,11 @@ import { BucketRepair } from '../replication/repair/bucket-repair.ts'
 import type { MaintenanceOptions } from '../history/maintenance.ts'
 import { readLedgers, requestsOf } from '../storage/shared/ledger.ts'
 import { readOrigin } from '../storage/shared/origin-file.ts'
-import { watchNewSamples } from '../history/service/new-samples.ts'
-import { isRestoredBackup, unknownOriginOf } from '../data-directory/origin.ts'
+import { KeptSamples, matchingSamples, type KeptSamplesDependencies } from '../history/service/kept-samples.ts'
+import { restoredKeys } from '../data-directory/restored-blocks.ts'
+import { repairOperations } from '../storage/shared/repair-operations.ts'
+import type { Deletion } from '../../protocols/bus/history-messages.ts'
+import { unknownOriginOf } from '../data-directory/origin.ts'
 import { hasHead } from '../tsdb/wal-import/import-head.ts'
 import { isRefusal } from '../history/buckets/bucket.ts'
 
@@ -58,6 +61,7 @@ export type HistoryPorts = Readonly<{
   random: Random
   logger: Logger
   metrics: MetricsRegistry
+  notices?: KeptSamplesDependencies['notices']
   /** How often the bucket is listed. Default: every five minutes. */
   listEveryMs?: number
   /** How often new blocks are looked for. Default: twice a minute. */
@@ -70,6 +74,8 @@ export type HistoryPorts = Readonly<{
 export type HistoryOfHive = Readonly<{
   hive: Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table' | 'work' | 'clocks' | 'diskOf' | 'isAlive'> }>
   storage: HiveWindows
+  /** The deletions that match samples with which this node has just joined. */
+  missedDeletions?: readonly Deletion[]
 }>
 
 export type ServerHistory = Readonly<{
@@ -183,14 +189,13 @@ export async function openHistory(
   const hasSamples =
     hasHead(disk, dataDirectory) || (isAlone ? (await newestSampleMs(storage)) > -Infinity : await hasForeignBlocks(storage))
   const unknownOrigin = unknownOriginOf({ disk, dataDirectory }, { hasSamples, isInHive: member !== null, isAlone })
-  const oldestWrittenMs = member ? async () => Infinity : await watchNewSamples(storage.workers, isRestoredBackup({ disk, dataDirectory }))
   const ledger = await readLedgers(storage.workers)
   // The first check of the claim must know which deletions are the storage's own
   const deletions = requestsOf(ledger).map((one) => ({ ...one, owner: one.owner ?? externalLabels, isInherited: one.isInherited === true }))
   const client = new HistoryClient({ entry: historyWorker, ...ports, setup: { ...setupOf(settings, storage, options), claim, deletions } })
   try {
     await firstList(client, directory, ports)
-    const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, restore: { unknownOrigin, oldestWrittenMs } }
+    const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin }
     return await startParts(settings, storage, ports, member, opened)
   } catch (thrown) {
     // This gives up the claim. Otherwise the next start would wait for minutes, to rule out that this server is still running
@@ -207,26 +212,31 @@ type Opened = Readonly<{
   downtime: ReturnType<typeof downtimeOf>
   ledger: Awaited<ReturnType<typeof readLedgers>>
   origin: ReturnType<typeof readOrigin>
-  restore: Pick<DeletingDependencies, 'unknownOrigin' | 'oldestWrittenMs'>
+  unknownOrigin: DeletingDependencies['unknownOrigin']
 }>
 
 /** Starts the parts of the main thread that upload, delete, repair and query. */
 async function startParts(
-  { flags, dataDirectory }: Settings,
+  { flags, dataDirectory, externalUrl }: Settings,
   storage: Storage,
   ports: HistoryPorts,
   member: HistoryOfHive | null,
-  { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, restore }: Opened,
+  { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin }: Opened,
 ): Promise<ServerHistory> {
   const { disk, clock, logger } = ports
   const membership = member?.hive.membership ?? null
   const status = (): HistoryStatus => client.status!
+  const kept = new KeptSamples({ ...ports, externalUrl })
+  kept.report(member?.missedDeletions ?? [])
   const state = new HistoryState({
     ...ports,
     directory,
     hive: membership?.table.hive ?? '',
     target: () => targetOf(status()),
-    onDeletions: (all) => client.hide(all),
+    onDeletions(all) {
+      kept.update(all)
+      return client.hide(all)
+    },
   })
   const shared = { ...ports, state, status, list: () => client.call('list', null) }
   const freeBytes = (): number => (membership === null ? disk.space(dataDirectory).freeBytes : collectingBytes(membership))
@@ -245,11 +255,13 @@ async function startParts(
     turns: new HiveShipping({ ...shareOf(member.hive.membership), clock, shipping, uploadedUntilMs: () => status().uploadedUntilMs }),
     exchange: new StateExchange({ bus: member.hive.bus, membership: member.hive.membership, state }),
   }
+  const restored = member === null ? restoredKeys(disk, `${dataDirectory}/promhive`, logger) : []
   const deleting = new Deleting({
     ...shared,
-    ...localDeletions(storage, member, clock),
+    ...localDeletions(storage, restored, clock),
     renewEveryMs,
-    ...restore,
+    unknownOrigin,
+    kept,
     ofAllServers: flags['history.delete-other-servers'],
     announce: async () => hive?.exchange.announce(),
     upload: () => client.call('uploadDeletions', null),
@@ -348,14 +360,17 @@ function bucketLosses({ ownBlocks, trouble }: HistoryStatus, { coverage }: Histo
   ]
 }
 
+/** @param keys those of the restored blocks. */
 function localDeletions(
   storage: Storage,
-  member: HistoryOfHive | null,
+  keys: readonly string[],
   clock: Clock,
-): Pick<DeletingDependencies, 'ledger' | 'append' | 'presentBlocks'> {
+): Pick<DeletingDependencies, 'ledger' | 'append' | 'deleteInRestored' | 'matchingSamples'> {
   return {
     ledger: () => readLedgers(storage.holders),
-    presentBlocks: async () => member?.storage.repair?.imports.presentBlocks(),
+    deleteInRestored:
+      keys.length === 0 ? null : (deletions) => storage.workers.requestAll(repairOperations.deleteInBlocks, { keys, deletions }),
+    matchingSamples: (deletions) => matchingSamples(storage.holders, deletions),
     async append(deletion) {
       if ((await storage.appender.appendDeletion(deletion)).pending) await awaitDeletions(storage.appender, clock)
     },

@@ -81,14 +81,16 @@ describe.each(['backup', 'disk'])('a copy from a %s', (source) => {
     expect(await copy.ruleCount('a')).toEqual([copy.written])
   })
 
-  it('with new labels repeats the deletions from before its start', async () => {
+  it('with new labels repeats the deletions from before its start, in restored blocks and in the bucket', async () => {
     const original = await aged()
     const files = await filesOf(original, source)
     await original.scrape(0.25)
     await original.delete('b')
     const copy = await new Scraped(original.system.on(original.store.sharedWith(staging))).startOn(files)
     await together([copy, original], 0.5)
-    expect([await copy.ruleCount('b'), await copy.localCount('b')]).toEqual([[2], 2])
+    const left = source === 'backup' ? 2 : await copy.localCount('a')
+    expect([await copy.ruleCount('b'), await copy.localCount('b')]).toEqual([[left], left])
+    expect(copy.store.notices.size).toBe(source === 'backup' ? 0 : 1)
   })
 
   it.each(['the same labels', 'no bucket'])('that has started with %s does not repeat later deletions', async (start) => {

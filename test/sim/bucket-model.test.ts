@@ -43,6 +43,8 @@ class Life {
   exact = 0
   handles = new WeakMap()
   backup = null
+  /** Deleted samples that a copied disk has brought back: their keys by their values. */
+  returned = new Map()
   scraped = scraped
   /** The number of samples that another server has uploaded. */
   ofNeighbour = 0
@@ -154,6 +156,7 @@ class Life {
       const untilMs = Math.min(endMs, this.nowMs + 1)
       const matches = ([name, time]) => names.includes(name) && time >= startMs && time <= untilMs
       this.deletionBounds.push(startMs, untilMs)
+      for (const [value, key] of this.returned) if (matches(key.split(' '))) this.returned.delete(value)
       for (const [key, value] of this.samples) {
         if (!matches(key.split(' '))) continue
         this.samples.delete(key)
@@ -226,7 +229,12 @@ class Life {
       const safe = new Set(this.samples.values())
       const disk = system.rollBack && rng.chance(0.5) ? system.world.disk.copy(rng.fork()) : null
       const files = await system.snapshot()
-      this.backup = { safe, restore: () => (disk === null ? system.restore(files) : system.rollBack(disk.copy(rng.fork()))) }
+      const onDisk = [...this.returned, ...Array.from(this.samples, ([key, value]) => [value, key])]
+      const rollBack = () => {
+        for (const [value, key] of onDisk) if (this.deletedValues.has(value)) this.returned.set(value, key)
+        return system.rollBack(disk.copy(rng.fork()))
+      }
+      this.backup = { safe, restore: disk === null ? () => system.restore(files) : rollBack }
     },
     restore: () => this.backup && this.loseDisks(this.backup),
     loss: () => this.rng.chance(0.3) && this.loseDisks({ safe: new Set(), restore: () => this.system.restore([]) }),
@@ -252,7 +260,7 @@ class Life {
   compare(found, startMs, endMs, mayLack) {
     const isDue = ([key, value]) => key.split(' ')[1] > startMs && key.split(' ')[1] <= endMs && !this.optional.has(value)
     const missing = mayLack ? [] : [...this.samples].filter((sample) => isDue(sample) && !found.has(sample[0]))
-    const wrong = [...found].filter(([key, value]) => this.samples.get(key) !== value)
+    const wrong = [...found].filter(([key, value]) => this.samples.get(key) !== value && this.returned.get(value) !== key)
     expect(
       { missing: missing.slice(0, 6).map(String), wrong: wrong.slice(0, 6).map(String) },
       [...this.story, `${this.nowMs} now`, ...this.system.log.slice(-8)].join('\n'),

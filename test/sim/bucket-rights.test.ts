@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../src/base/logger.ts'
 import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
 import { originOf } from '../../src/data-directory/origin.ts'
-import { repeatMissedDeletions } from '../../src/server/hive/missed-deletions.ts'
+import { missedDeletions } from '../../src/server/hive/missed-deletions.ts'
 import { HiveBucket } from '../support/hive/bucket.ts'
 import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped, together } from '../support/buckets/scraped.ts'
@@ -209,11 +209,9 @@ it('a backup that joins a hive repeats only the deletions since it was made, als
   await server.delete('b')
   const origin = await server.run(originOf({ disk: server.node.disk, dataDirectory: '/data', clock }, server.node.storage.holders))
   await server.delete('a')
-  const repeated = []
-  const appender = { appendDeletion: async ({ matchers }) => repeated.push(matchers[0].value) }
   const { settings, disk } = server.store
-  await repeatMissedDeletions({ origin, appender, externalLabels: origin.labels }, settings, { disk, clock, logger: silentLogger })
-  expect(repeated).toEqual(['a'])
+  const missed = await missedDeletions(origin, origin.labels, settings, { disk, clock, logger: silentLogger })
+  expect(missed.map(({ matchers }) => matchers[0].value)).toEqual(['a'])
 })
 
 it('a deletion on a trial spares the samples of a server without a bucket that becomes a hive', async () => {

@@ -15,6 +15,8 @@ const startMs = 1_699_999_200_000
 const emptyDisk = { kind: 'an empty disk', files: () => [], samples: new Map(), optional: new Map(), local: new Set(), deletions: [] }
 
 class Life {
+  /** Deleted samples that a copied disk has brought back. */
+  returned = new Set()
   buckets = [new SharedBucket('bucket1'), new SharedBucket('bucket2')]
   /** Two servers with the same labels and their own buckets. */
   storages = this.buckets.map((bucket, i) => new ModelStorage('AB'[i], bucket, 'c0', startMs))
@@ -78,6 +80,7 @@ class Life {
     return {
       kind: `the ${disk === null ? 'backup' : 'disk copy'} of ${this.timeText(this.nowMs)}`,
       files: () => disk?.copy(this.rng.fork()) ?? snapshot,
+      isDiskCopy: disk !== null,
       cluster: storage.cluster,
       samples: new Map(storage.samples),
       optional: new Map(storage.optional),
@@ -96,6 +99,10 @@ class Life {
     storage.risk((value) => !backup.local.has(value) && (!uploaded.has(value) || storage.optional.has(value)))
     storage.deletions = [...new Set([...backup.deletions, ...kept])]
     for (const deletion of storage.deletions) storage.forget(deletion)
+
+    // Only `restore-backup` records which samples are older than a deletion
+    const missed = backup.isDiskCopy ? kept.filter((deletion) => !backup.deletions.includes(deletion)) : []
+    for (const [value] of missed.flatMap(({ removed }) => removed)) if (backup.local.has(value)) this.returned.add(value)
   }
 
   async restore(storage, backup, cluster) {
@@ -274,7 +281,7 @@ class Life {
       const isUndecided = (await storage.problems()).some((problem) => /as its past|may still be running/.test(problem))
       const isBorrowed = (value) => isUndecided && storage.ancestors.some((one) => one.samples.has(value) || one.optional.has(value))
       const deleted = new Map(storage.deletions.flatMap(({ removed }) => removed))
-      const extra = [...own].filter((value) => !samples.has(value) && !optional.has(value))
+      const extra = [...own].filter((value) => !samples.has(value) && !optional.has(value) && !this.returned.has(value))
       this.expectNone(
         storage,
         'missing',
@@ -290,7 +297,8 @@ class Life {
         'not its own',
         extra.filter((value) => !isBorrowed(value)),
       )
-      const isStale = ({ value, cluster }) => storage.bucket.owners.get(cluster)?.hasDeleted(value, storage.bucket)
+      const isStale = ({ value, cluster }) =>
+        !this.returned.has(value) && storage.bucket.owners.get(cluster)?.hasDeleted(value, storage.bucket)
       this.expectNone(
         storage,
         'deleted by another server, but returned',

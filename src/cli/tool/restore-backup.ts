@@ -11,6 +11,7 @@ import { stateFolders } from '../../../protocols/http/backup-responses.ts'
 import { acknowledgementOf } from '../../alerting/muting/acknowledgements.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
+import { recordRestoredBlocks } from '../../data-directory/restored-blocks.ts'
 import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
 import { blockNames } from '../../tsdb/block/directory.ts'
 import { readMeta } from '../../tsdb/block/meta.ts'
@@ -43,6 +44,8 @@ export async function restoreBackup(
   await fillDirectory(disk, destination, 'restore a backup', async (directory) => {
     for (const path of paths) await copyFile(disk, path, directory + path.slice(source.length), (bytes) => progress((done += bytes), total))
     for (const name of blocks) checkBlock(disk, `${directory}/${name}`)
+    recordRestoredBlocks(disk, directory)
+
     const takenMs = largest(blocks.map((name) => readMeta(disk, `${directory}/${name}`).maxTime))
     if (blocks.length > 0 && deps.nowMs - takenMs > recentMs) {
       makeRepeatsDue(disk, `${directory}/alertmanager/nflog`)

@@ -1,10 +1,11 @@
 // Keeps the deletions of the storage and of the bucket (src/history/deletions.ts) equal.
 //
-//   delete_series ─▶ ledger ─▶ this node's state ─▶ other nodes ─▶ bucket          after a restore: bucket ─▶ storage
+//   delete_series ─▶ ledger ─▶ this node's state ─▶ other nodes ─▶ bucket          after a restore: bucket ─▶ restored blocks
+//
+// A deletion that the storage has missed enters its ledger, but deletes only in the blocks that `restore-backup` has recorded.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { doubted } from '../coverage.ts'
-import { deletionsPrefix } from '../deletions.ts'
 import type { HistoryStatus } from '../history.ts'
 import { missedRenewalsMax } from '../identity/claims.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -13,11 +14,11 @@ import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { Labels } from '../../model/labels.ts'
 import { missingFrom, recordOnly, requestsOf, type RequestedDeletion } from '../../storage/shared/ledger.ts'
+import type { KeptSamples } from './kept-samples.ts'
 import { olderDeletions, recordOlderDeletions } from './older-deletions.ts'
 
 /** Nothing shows that the storage's samples come from the server that had its labels before, as in the directory of a Prometheus. */
 export type UnknownOrigin = Readonly<{
-  hasSamples: boolean
   isInHive: boolean
   /** Records that further deletions under these labels are the storage's own. */
   settle: () => void
@@ -42,15 +43,14 @@ export type DeletingDependencies = Readonly<{
   ledger: () => Promise<readonly BatchDeletion[]>
   /** Resolves when all shards have applied it. */
   append: (deletion: BatchDeletion) => Promise<unknown>
-  /** No sample that was written since the restore is older than this. */
-  oldestWrittenMs: () => Promise<number>
-  /** In a hive: the fields of a deletion that name foreign blocks. */
-  presentBlocks: () => Promise<Partial<BatchDeletion> | undefined>
+  /** Null unless the storage was restored. A node of a hive does this before it starts (src/server/hive/missed-deletions.ts). */
+  deleteInRestored: ((deletions: readonly Deletion[]) => Promise<unknown>) | null
+  /** Returns the deletions that match local samples. */
+  matchingSamples: (deletions: readonly Deletion[]) => Promise<readonly Deletion[]>
+  kept: Pick<KeptSamples, 'report'>
 }>
 
 const pollsPerRenewal = 10
-const filesOf = (deletions: readonly Deletion[]): string => deletions.map(({ id }) => `${deletionsPrefix}${id}.json`).join(', ')
-const appliedMessage = 'The deletions in the bucket are applied to the storage'
 
 export class Deleting {
   readonly #deps: DeletingDependencies
@@ -113,18 +113,17 @@ export class Deleting {
   /** Keeps the deletions of earlier servers from a storage of unknown origin. */
   async skipUnrelated(): Promise<void> {
     if (this.#unknownOrigin === null) return
-    const { logger, status, list, state } = this.#deps
-    const { hasSamples, isInHive, settle } = this.#unknownOrigin
+    const { status, list, state } = this.#deps
+    const { isInHive, settle } = this.#unknownOrigin
     // Until the labels are this server's, the earlier one may store more deletions
     const isFinal = ['held', 'unclaimed'].includes(status().standing.state)
     if (isFinal && this.#hasWaited) await list()
     this.#hasWaited = true
     const { deletions, unprovenDeletions, unrelatedDeletions, partnerDeletions } = status()
-    // While this node is refused, an empty one may take the claim for the hive, and would repeat the deletions
+    // While this node is refused, an empty one may take the claim for the hive. Releases up to 0.6 would then repeat the deletions
     const own = this.#missed([...new Set([...deletions, ...unprovenDeletions, ...(isInHive ? unrelatedDeletions : [])])])
+    await this.#report(own)
     await this.#skip([...own, ...state.unapplied(partnerDeletions)])
-    if (hasSamples) this.#reportSkipped(own)
-    else if (own.length > 0) logger.info({ deletions: own.length }, appliedMessage)
     if (!isFinal) return
     settle()
     this.#unknownOrigin = null
@@ -137,47 +136,40 @@ export class Deleting {
     await this.#adopt(skipped)
   }
 
-  #reportSkipped(deletions: readonly Deletion[]): void {
+  /** To be called before the deletions enter the ledger, so that a crash cannot lose the warning. */
+  async #report(deletions: readonly Deletion[]): Promise<void> {
     if (deletions.length === 0) return
-    this.#deps.logger.warn(
-      { files: filesOf(deletions) },
-      'Deletions in the bucket are not applied to local samples, which may come from another server: send delete_series again if they should be',
-    )
-  }
+    const { logger, matchingSamples, kept } = this.#deps
 
-  /** The storage knows only how old its new samples are at most, so the repeat ends there, and the operator decides about the rest. */
-  async #repeat(deletion: Deletion): Promise<void> {
-    const { logger, append, presentBlocks, oldestWrittenMs } = this.#deps
-    const { matchers, ...request } = deletion
-    const [startMs, endMs] = [request.startMs, Math.min(request.endMs, (await oldestWrittenMs()) - 1)]
-    if (endMs < request.endMs)
-      logger.warn(
-        { file: filesOf([deletion]), start: Math.max(startMs, endMs + 1) / 1000, end: request.endMs / 1000 },
-        'A deletion in the bucket covers times that were written since the restore: they are kept unless you send delete_series again',
-      )
-    await append(startMs > endMs ? recordOnly(deletion) : { matchers, startMs, endMs, ...(await presentBlocks()), request, isRepeat: true })
+    const matching = await matchingSamples(deletions)
+    if (matching.length > 0) kept.report(matching)
+    else logger.info({ deletions: deletions.length }, 'The deletions in the bucket are applied to the storage')
   }
 
   /** Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket. */
   async repeatMissed(): Promise<void> {
-    const { state, logger, announce, ledger, append, status } = this.#deps
+    const { state, announce, ledger, append, status, deleteInRestored } = this.#deps
     await this.#adopt(requestsOf(await ledger()))
     await recordOlderDeletions(state, append)
     await this.skipUnrelated()
     const { deletions, unrelatedDeletions } = status()
     const unrelated = this.#missed(deletions).filter(({ id }) => unrelatedDeletions.some((one) => one.id === id))
+    await this.#report(unrelated)
     await this.#skip(unrelated)
-    this.#reportSkipped(unrelated)
+
     const missed = this.#missed(deletions)
     // The ledger drops implied deletions, but uploads need exemptions from them too
     await this.#adopt(deletions.filter((deletion) => !missed.includes(deletion)))
     if (missed.length === 0 || this.#unknownOrigin !== null) return
-    // The storage also loses samples that were written after a deletion, which only the bucket can tell apart
-    state.record(state.target, doubted(state.coverage, missed))
-    await announce()
-    for (const deletion of missed) await this.#repeat(deletion)
+
+    if (deleteInRestored !== null) {
+      // The bucket may have equal samples that were written again after the deletion
+      state.record(state.target, doubted(state.coverage, missed))
+      await deleteInRestored(missed)
+    }
+    await this.#report(missed)
+    for (const deletion of missed) await append(recordOnly(deletion))
     await this.#adopt(missed)
     await announce()
-    logger.info({ deletions: missed.length }, appliedMessage)
   }
 }

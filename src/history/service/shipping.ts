@@ -172,12 +172,16 @@ export class Shipping {
       (difference(fresh, skipped)[0] ?? fresh[0])?.startMs ??
       difference(due, this.#failed).at(-1)?.endMs ??
       this.#failed.find((range) => nowMs - range.atMs >= restMs && touches(due, range))?.startMs
-    return timeMs === undefined ? null : this.#windowAt(timeMs)
+    return timeMs === undefined ? null : (this.#due([this.#windowAt(timeMs)])[0] ?? null)
   }
 
+  /**
+   * After `bucket upload`, the bucket may end inside the present window. That part is due at once, because rules depend on the bucket until
+   * it is compared.
+   */
   #due(ranges: readonly TimeRange[]): TimeRange[] {
     const { storage, status } = this.#deps
-    return intersection(ranges, before(this.#windowAt(Math.max(storage.dueUntilMs(), status().uploadedUntilMs)).startMs))
+    return intersection(ranges, before(Math.max(this.#windowAt(storage.dueUntilMs()).startMs, status().uploadedUntilMs)))
   }
 
   #windowAt(timeMs: number): TimeRange {

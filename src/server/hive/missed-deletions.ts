@@ -1,9 +1,11 @@
-// A running hive takes the blocks of a joining node for new samples, to which its earlier deletions do not apply. If these blocks are a
-// backup of the hive's own past, the node therefore applies the deletions since that backup before it joins.
+// A hive divides the blocks of a new node into shards, and copies them to other nodes. Restored samples cannot be told from others after
+// that, so the node applies the deletions since its backup before it founds or joins the hive.
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { decodeText } from '../../base/text-file.ts'
+import { restoredKeys } from '../../data-directory/restored-blocks.ts'
 import { ConfiguredBucket } from '../../history/buckets/configured.ts'
 import { isRefusal } from '../../history/buckets/bucket.ts'
 import { CatalogReader, emptyCatalog } from '../../history/catalog.ts'
@@ -13,19 +15,49 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { nodeHttp } from '../../ports/node/http/http.ts'
 import { nodeKeys } from '../../ports/node/keys.ts'
-import type { LogAppender } from '../../storage/main/appender.ts'
 import { missingFrom } from '../../storage/shared/ledger.ts'
+import { readOriginIn } from '../../storage/shared/origin-file.ts'
+import { importKey } from '../../storage/worker/block-owners.ts'
+import { openBlocks } from '../../tsdb/block/directory.ts'
+import { PageCache } from '../../tsdb/block/pages.ts'
 import { buildInfo } from '../prometheus/build-info.ts'
 import type { Settings } from '../prometheus/settings.ts'
 
-export type JoiningStorage = Readonly<{ origin: StorageOrigin; appender: LogAppender; externalLabels: Labels }>
+type Dependencies = Readonly<{ disk: Disk; clock: Clock; logger: Logger }>
 
-/** Throws if the bucket refuses the credentials, like any first start with it. During an outage, the samples are kept. */
-export async function repeatMissedDeletions(
-  { origin, appender, externalLabels }: JoiningStorage,
+const cacheBytes = 8 << 20
+
+/** Does nothing unless `restore-backup` has made the data directory, and no storage has opened it yet. Throws like `missedDeletions`. */
+export async function deleteInRestoredBlocks(externalLabels: Labels, settings: Settings, deps: Dependencies): Promise<void> {
+  const { disk, logger } = deps
+  const { dataDirectory } = settings
+  const origin = readOriginIn(disk, dataDirectory, logger)
+  const keys = new Set(restoredKeys(disk, dataDirectory, logger))
+  if (origin === null || keys.size === 0) return
+
+  const missed = await missedDeletions(origin, externalLabels, settings, deps)
+  if (missed.length === 0) return
+
+  const { blocks } = openBlocks(disk, new PageCache(cacheBytes), dataDirectory)
+  try {
+    for (const block of blocks.filter(({ meta }) => keys.has(importKey(meta))))
+      for (const { matchers, startMs, endMs } of missed) block.delete(matchers, startMs, endMs)
+  } finally {
+    for (const block of blocks) block.close()
+  }
+  logger.info({ deletions: missed.length }, 'The deletions since the backup are applied to the restored blocks')
+}
+
+/**
+ * The deletions that a storage's original has made since they parted; none during an outage of the bucket.
+ * Throws if the bucket refuses the credentials, like any first start with it.
+ */
+export async function missedDeletions(
+  origin: StorageOrigin,
+  externalLabels: Labels,
   { flags }: Settings,
-  deps: Readonly<{ disk: Disk; clock: Clock; logger: Logger }>,
-): Promise<void> {
+  deps: Dependencies,
+): Promise<Deletion[]> {
   const file = flags['objstore.config-file']
   const [environment, userAgent] = [process.env, `Promhive/${buildInfo.version}`]
   const ports = { ...deps, environment, userAgent, http: nodeHttp({ environment, userAgent }), keys: nodeKeys() }
@@ -42,8 +74,5 @@ export async function repeatMissedDeletions(
       return emptyCatalog
     })
     .finally(() => void bucket.close())
-  const missed = missingFrom(origin.deletions, deletionsOfOrigin(origin, externalLabels, catalog))
-  for (const { matchers, ...request } of missed)
-    await appender.appendDeletion({ matchers, startMs: request.startMs, endMs: request.endMs, request, isRepeat: true })
-  if (missed.length > 0) deps.logger.info({ deletions: missed.length }, 'The deletions in the bucket are applied to the storage')
+  return missingFrom(origin.deletions, deletionsOfOrigin(origin, externalLabels, catalog))
 }

@@ -1,6 +1,8 @@
 // Opens a node of a hive: its membership, and the storage functions that differ from those of a single node.
 // Only loaded for a node of a hive.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
+import { matchingSamples } from '../../history/service/kept-samples.ts'
 import type { Logger } from '../../base/logger.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
 import { nodeDisk } from '../../ports/node/disk.ts'
@@ -36,6 +38,8 @@ export type HiveNode = Readonly<{
   managed: ManagedNode | null
   /** The hive's part of the API. @param request asks all nodes. */
   backend: (request: BackendDependencies['request'], setupWarnings: () => readonly string[]) => ClusterBackend
+  /** The deletions in the bucket that match samples with which this node has just joined. */
+  missedDeletions: readonly Deletion[]
   /** Resolves when this node knows whether its clock is wrong, or has no other node to compare it with. */
   clockChecked: Promise<void>
   /** If this node's pod was removed by scaling down: resolves when other nodes have all its samples. */
@@ -68,17 +72,22 @@ export async function openHiveNode(
   }
   const isRestored = blockNames(deps.disk, dataDirectory).length > 0 || deps.disk.exists(`${dataDirectory}/${originFile}`)
   const hasData = isNew && (shards !== null || isRestored)
+
+  const { externalLabels } = loaded.config.global
+  const bucket = hasData && settings.hasHistory ? await import('./missed-deletions.ts') : null
+  await bucket?.deleteInRestoredBlocks(externalLabels, settings, deps)
+
+  let missedDeletions: readonly Deletion[] = []
   const setDataAside = async (): Promise<void> => {
     const alone = await openAlone()
     const write = async (directory: string): Promise<void> =>
       void (await alone.workers.requestAll(operations.snapshotTo, { directory, skipHead: false }))
     const origin = (): ReturnType<typeof originOf> => originOf({ ...deps, dataDirectory }, alone.workers)
     try {
-      const found = flags['objstore.config-file'] + flags['objstore.config'] === '' ? null : await origin()
+      const found = await origin()
       // A data directory of release 0.3 has no record of the deletions that it has applied
-      if (found !== null && (found.id || readOrigin(deps.disk, dataDirectory, logger) !== null)) {
-        const { repeatMissedDeletions } = await import('./missed-deletions.ts')
-        await repeatMissedDeletions({ ...loaded.config.global, origin: found, appender: alone.appender }, settings, deps)
+      if (bucket !== null && found !== null && (found.id || readOrigin(deps.disk, dataDirectory, logger) !== null)) {
+        missedDeletions = await matchingSamples(alone.workers, await bucket.missedDeletions(found, externalLabels, settings, deps))
       }
       await seal({ ...deps, dataDirectory, origin }, write)
     } finally {
@@ -130,5 +139,5 @@ export async function openHiveNode(
   }
   const { clocks, table } = hive.membership
   const clockChecked = clocks.whenCompared(currentNodes(table).length - 1)
-  return { hive, storage, managed, backend, clockChecked, leave }
+  return { hive, storage, managed, backend, missedDeletions, clockChecked, leave }
 }

@@ -305,7 +305,7 @@ export class Server {
     let history: ServerHistory | null = null
     if (hasHistory) {
       const { openHistory } = await import('../history.ts')
-      const ports = { compute, disk, clock, random, metrics, logger: logger.child({ component: 'history' }) }
+      const ports = { compute, disk, clock, random, metrics, notices: this.#notifications, logger: logger.child({ component: 'history' }) }
       history = this.#history = await openHistory(this.#settings, loaded.config.global.externalLabels, storage, ports, member)
     } else if (!isAgent)
       noteRunWithoutBucket(

@@ -33,7 +33,12 @@ export function takeOrigin(disk: Disk, directory: string, dataDirectory: string)
 }
 
 export function readOrigin(disk: Disk, dataDirectory: string, logger: Logger): StorageOrigin | null {
-  const path = `${dataDirectory}/promhive/${originFile}`
+  return readOriginIn(disk, `${dataDirectory}/promhive`, logger)
+}
+
+/** @param directory may be a backup, or a data directory before its first start. */
+export function readOriginIn(disk: Disk, directory: string, logger: Logger): StorageOrigin | null {
+  const path = `${directory}/${originFile}`
   const found = readState(disk, path, format)
   if (typeof found !== 'string') return found
   logger.error({ path, err: found }, 'the file is damaged: repeat the deletions that were made without the bucket before the backup')

@@ -1,6 +1,6 @@
 // The operations of storage workers for verification, repair and imports (docs/internals/repair.md). See operations.ts for all others.
 import type { ForeignBlock, ImportSizes, ImportState, Loss, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
-import { operation } from './operations.ts'
+import { operation, type RangeRequest } from './operations.ts'
 
 export type Extraction = Readonly<{ shard: number; modulus: number; span: TimeSpan; directory: string }>
 /** `id` names the loss. `path` is null if the source has no samples. `rest` is the range that the source may lack too. */
@@ -29,4 +29,6 @@ export const repairOperations = {
   imports: operation<Pick<ImportState, 'blocks' | 'deletions'> & Readonly<{ gone: readonly string[] }>, ImportState>('imports'),
   /** Removes foreign blocks that all replicas of the hive have imported. */
   dropImported: operation<readonly ForeignBlock[], null>('dropImported'),
+  /** Deletes samples only in the blocks with these import keys. It bypasses the log, so it is not for the replicas of a hive. */
+  deleteInBlocks: operation<Readonly<{ keys: readonly string[]; deletions: readonly RangeRequest[] }>, null>('deleteInBlocks'),
 } as const

@@ -19,7 +19,9 @@ import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { randomId } from '../../../src/ports/random.ts'
 import { Admin } from '../../../src/server/prometheus/admin.ts'
 import { noteRunWithoutBucket, originOf } from '../../../src/data-directory/origin.ts'
+import { recordRestoredBlocks } from '../../../src/data-directory/restored-blocks.ts'
 import { writeOrigin } from '../../../src/storage/shared/origin-file.ts'
+import { filesBelow } from '../../../src/replication/replicas/replica-fetcher.ts'
 import { renameServer } from '../../../src/cli/tool/bucket-rename.ts'
 import { withPatches } from '../../../src/history/blocks/patches.ts'
 import { CatalogReader } from '../../../src/history/catalog.ts'
@@ -58,11 +60,13 @@ export function deleteSeries(world, { disk, storage, history }, matchers, startM
   return world.run(admin.deleteSeries([matchers], startMs, endMs))
 }
 
-function restore(disk, files) {
+/** Writes the files of a backup, like `restore-backup`. */
+export function restore(disk, files) {
   for (const [path, bytes] of files) {
     makeDurableDirectory(disk, path.slice(0, path.lastIndexOf('/')))
     replaceFile(disk, path, bytes)
   }
+  recordRestoredBlocks(disk, '/data')
   return disk
 }
 
@@ -196,12 +200,21 @@ export class BucketHive {
     world.clock.jumpWall((this.world?.clock.nowMs() ?? this.startMs ?? world.clock.nowMs()) - world.clock.nowMs())
     this.world = world
     calm(world)
+    const restored = await this.#withoutDeleted(files)
     for (const name of names) {
       world.startNode(name)
-      if (name === names[0]) restore(world.disk(name), files)
+      if (name === names[0]) restore(world.disk(name), restored)
       await advance(2_000)
     }
     await advance(30_000)
+  }
+
+  /** What a real node does to its restored files before it founds a hive. */
+  async #withoutDeleted(files) {
+    if (files.length === 0 || !this.hasBucket) return files
+    const disk = restore(simulatedDisk(seededRng(2)), files)
+    await this.world.run(this.store.deleteInRestoredBlocks({ disk, clock: this.world.clock }))
+    return filesBelow(disk, '/data').map((path) => [path, disk.read(path)])
   }
 
   /** One node, which sometimes loses its disk. */

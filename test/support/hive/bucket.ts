@@ -1,6 +1,7 @@
 // A bucket that all nodes of a simulated hive share: a directory on a disk that outlives them.
 import { startHistory } from '../../../src/history/service/worker.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { parseServeFlags } from '../../../src/config/serve-flags.ts'
@@ -8,6 +9,7 @@ import { labelsFromObject } from '../../../src/model/labels.ts'
 import { quickCopy, simulatedCompute } from '../../../src/ports/simulated/compute.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { openHistory } from '../../../src/server/history.ts'
+import { deleteInRestoredBlocks } from '../../../src/server/hive/missed-deletions.ts'
 import { settingsOf } from '../../../src/server/prometheus/settings.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
@@ -33,6 +35,8 @@ export class HiveBucket {
   refuses = () => false
   /** Of the last server that has started. */
   metrics = null
+  /** The details of the present notices, by their texts. */
+  notices = new Map()
 
   /** By storage. */
   histories = new WeakMap()
@@ -68,6 +72,7 @@ export class HiveBucket {
         clock,
         logger,
         metrics: (this.metrics = new MetricsRegistry()),
+        notices: { add: (text, details) => this.notices.set(text, details), remove: (text) => this.notices.delete(text) },
         entry: { inline },
         listEveryMs: this.everyMs,
         uploadEveryMs: this.everyMs,
@@ -77,6 +82,11 @@ export class HiveBucket {
     )
     this.histories.set(storage, history)
     return history.queries
+  }
+
+  deleteInRestoredBlocks(machine) {
+    const deps = { disk: this.#seenBy(machine, ''), clock: machine.clock, logger: silentLogger }
+    return deleteInRestoredBlocks(labelsFromObject(this.labels), this.settings, deps)
   }
 
   /** A disk with the files of a machine, and the bucket in a directory of it. */

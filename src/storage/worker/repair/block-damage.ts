@@ -138,6 +138,18 @@ export class BlockDamage {
     }
   }
 
+  /** Applies deletions to the blocks with these import keys. Throws if the tombstones cannot be written. */
+  deleteInBlocks(keys: ReadonlySet<string>, deletions: readonly BatchDeletion[]): void {
+    for (const block of this.#deps.blocks.all().filter(({ meta }) => keys.has(importKey(meta)))) {
+      try {
+        for (const deletion of deletions) this.#delete(block, deletion)
+      } catch (thrown) {
+        if (damagedFileOf(thrown) === null) throw thrown
+        this.discard(block, thrown)
+      }
+    }
+  }
+
   /** When this node first saw a foreign block. The time is stored in the block's directory, so that it lasts as long as this copy. */
   #arrivedMs(meta: BlockMeta): number {
     const { disk, clock, setup, manifests, log } = this.#deps

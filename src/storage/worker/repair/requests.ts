@@ -68,6 +68,10 @@ export function repairRequests(state: WorkerState): RepairHandlers {
       })
       return { body: { blocks: held, imported, pending, deletions: naming } }
     },
+    deleteInBlocks({ keys, deletions }) {
+      damage.deleteInBlocks(new Set(keys), deletions)
+      return done
+    },
     dropImported(imported) {
       for (const { ulid } of imported) {
         const block = blocks.get(ulid)

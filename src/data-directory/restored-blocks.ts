@@ -1,0 +1,36 @@
+// The list of the blocks that `restore-backup` has written. Only their samples are known to be older than a deletion that the backup
+// lacks. The list lies beside the origin (src/storage/shared/origin-file.ts), and moves into promhive/ with it.
+import { originFile } from '../../protocols/http/backup-responses.ts'
+import type { Logger } from '../base/logger.ts'
+import { list, object, text } from '../base/shape.ts'
+import { directoryOf, type Disk } from '../ports/disk.ts'
+import { readState, writeState, type StateFormat } from '../ports/state-file.ts'
+import { importKey } from '../storage/worker/block-owners.ts'
+import { blockNames } from '../tsdb/block/directory.ts'
+import { readMeta } from '../tsdb/block/meta.ts'
+
+const format: StateFormat<Readonly<{ keys: readonly string[] }>> = { shape: object({ keys: list(text) }) }
+
+const pathIn = (directory: string): string => `${directoryOf(`${directory}/${originFile}`)}/restored-blocks.json`
+
+/** Records all blocks in a directory. A backup without an origin gets no list, because nothing tells which deletions it lacks. */
+export function recordRestoredBlocks(disk: Disk, directory: string): void {
+  // A backup that has a list is itself a restored directory, to which blocks may have been added
+  if (!disk.exists(`${directory}/${originFile}`) || disk.exists(pathIn(directory))) return
+
+  const keys = blockNames(disk, directory).map((name) => importKey(readMeta(disk, `${directory}/${name}`)))
+  writeState(disk, pathIn(directory), format, { keys })
+}
+
+/**
+ * Returns the `importKey` of each restored block. Names would not do, because a shard names a new block after its window.
+ * @param directory the data directory before its first start, and its promhive/ afterwards.
+ */
+export function restoredKeys(disk: Disk, directory: string, logger: Logger): readonly string[] {
+  const path = pathIn(directory)
+  const found = readState(disk, path, format)
+  if (typeof found !== 'string') return found?.keys ?? []
+
+  logger.warn({ path, err: found }, 'the file is damaged: deletions since the backup are not repeated')
+  return []
+}

@@ -1,0 +1,75 @@
+// Reports local samples that match a deletion which the storage has missed. They may have been written after that deletion, so only the
+// operator may delete them.
+import type { Deletion } from '../../../protocols/bus/history-messages.ts'
+import { PromhiveError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { printMatcher } from '../../promql/print.ts'
+import { missingFrom } from '../../storage/shared/ledger.ts'
+import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
+import { deletionsPrefix } from '../deletions.ts'
+
+export type KeptSamplesDependencies = Readonly<{
+  logger: Logger
+  notices?: Readonly<{ add(text: string, details: readonly string[]): void; remove(text: string): void }> | undefined
+  externalUrl: string
+}>
+
+const message =
+  'Local samples match a deletion in the bucket, but are kept, because they may have been written after it. ' +
+  'To delete them, send delete_series again.'
+
+export class KeptSamples {
+  readonly #deps: KeptSamplesDependencies
+  #deletions: readonly Deletion[] = []
+
+  constructor(deps: KeptSamplesDependencies) {
+    this.#deps = deps
+  }
+
+  report(deletions: readonly Deletion[]): void {
+    const added = missingFrom(this.#deletions, deletions)
+    for (const deletion of added)
+      this.#deps.logger.warn({ file: `${deletionsPrefix}${deletion.id}.json`, request: this.#requestOf(deletion) }, message)
+
+    if (added.length > 0) this.#show([...this.#deletions, ...added])
+  }
+
+  /** Ends the notice for the deletions that the operator has sent again. @param ledger also has the reported deletions. */
+  update(ledger: readonly Deletion[]): void {
+    if (this.#deletions.length === 0) return
+
+    const open = missingFrom(missingFrom(this.#deletions, ledger), this.#deletions)
+    if (open.length < this.#deletions.length) this.#show(open)
+  }
+
+  #show(deletions: readonly Deletion[]): void {
+    this.#deletions = deletions
+    const requests = deletions.map((deletion) => this.#requestOf(deletion))
+    if (requests.length === 0) this.#deps.notices?.remove(message)
+    else this.#deps.notices?.add(message, requests)
+  }
+
+  #requestOf({ matchers, startMs, endMs }: Deletion): string {
+    const selector = `{${matchers.map((matcher) => printMatcher(matcher)).join()}}`
+    const match = encodeURIComponent(selector).replaceAll("'", '%27')
+    const start = startMs > Number.MIN_SAFE_INTEGER ? `&start=${startMs / 1000}` : ''
+    return `curl -g -X POST '${this.#deps.externalUrl}/api/v1/admin/tsdb/delete_series?match[]=${match}${start}&end=${endMs / 1000}'`
+  }
+}
+
+/** The deletions that match samples of a storage, or may do so because it cannot be read. */
+export async function matchingSamples(holders: Pick<SeriesHolders, 'requestAll'>, deletions: readonly Deletion[]): Promise<Deletion[]> {
+  const matching: Deletion[] = []
+  for (const deletion of deletions) {
+    const { matchers, startMs, endMs } = deletion
+    try {
+      const series = await holders.requestAll(operations.samples, { matchers, startMs, endMs, samplesMax: 1 })
+      if (series.flat().some(({ times }) => times.length > 0)) matching.push(deletion)
+    } catch (thrown) {
+      // Usually TOO_LARGE, which ends the search at the second sample
+      if (!(thrown instanceof PromhiveError)) throw thrown
+      matching.push(deletion)
+    }
+  }
+  return matching
+}
