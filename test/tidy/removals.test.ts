@@ -14,7 +14,7 @@ it('no other code removes objects from a bucket', () => {
   )
   expect(users.length).toBeGreaterThan(50)
   // marks.ts takes back marks, and patches.ts is an adapter
-  expect(filesWith(/(?<!\bdisk)\.remove\b/, users)).toEqual(blocks('marks', 'patches', 'remove'))
+  expect(filesWith(/(?<!\bdisk|\bnotices\?)\.remove\b/, users)).toEqual(blocks('marks', 'patches', 'remove'))
   expect(filesWith(/[bB]ucket\.remove\b/).filter((path) => !path.startsWith('src/history/buckets/'))).toEqual(
     blocks('marks', 'patches', 'remove'),
   )

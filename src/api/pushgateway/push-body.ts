@@ -1,5 +1,4 @@
 // Reads the body of a push: the text format, or protobuf if the content type says so; optionally compressed with gzip or framed snappy.
-import { isUtf8 } from 'node:buffer'
 import { crc32c } from '../../base/crc32c.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { readPushedProtobuf, readPushedText, type PushedFamily } from '../../../protocols/exposition/families.ts'
@@ -15,7 +14,7 @@ const unpackedBytesMax = 256 << 20
 const otherCompressions = ['br', 'deflate', 'zstd']
 
 /**
- * Throws TOO_LARGE or MemoryRefusal, and DECODE if the compression is not supported or the compressed data is invalid.
+ * Throws TOO_LARGE or MemoryRefusal, and DECODE if the compressed data is invalid.
  * @param utf8Names whether metrics and labels may have names outside the legacy alphabet.
  */
 export async function readPush({ raw, memory }: BodySource, utf8Names: boolean): Promise<PushBody> {
@@ -32,7 +31,14 @@ export async function readPush({ raw, memory }: BodySource, utf8Names: boolean):
     await memory.acquireParsed(bytes, isProtobuf ? pushedProtobufCost : pushedTextCost)
     return {
       bytesReceived: body.bytes.length,
-      families: () => (isProtobuf ? readPushedProtobuf(bytes, utf8Names) : readPushedText(bytes, utf8Names)),
+      families() {
+        try {
+          return isProtobuf ? readPushedProtobuf(bytes, utf8Names) : readPushedText(bytes, utf8Names)
+        } catch (thrown) {
+          if (!otherCompressions.includes(encoding)) throw thrown
+          throw new PromhiveError('SCRAPE', `content encoding "${encoding}" is not supported: use gzip or snappy`, {}, thrown)
+        }
+      },
     }
   } finally {
     body.release()
@@ -43,10 +49,7 @@ export async function readPush({ raw, memory }: BodySource, utf8Names: boolean):
 async function unpacked(bytes: Uint8Array, encoding: string, memory: RequestMemory): Promise<Uint8Array> {
   if (encoding === 'gzip') return decompress(encoding, Uint8Array.from(bytes), unpackedBytesMax, memory)
   if (encoding === 'snappy') return unframed(bytes, memory)
-
-  // Pushgateway ignores all other values, and some clients send their charset here. A text that is really compressed gets a clear error.
-  if (otherCompressions.includes(encoding) && !isUtf8(bytes))
-    throw new PromhiveError('DECODE', `content encoding ${JSON.stringify(encoding)} is not supported: use gzip or snappy`)
+  // Pushgateway ignores all other values, and some clients send their charset here
   return Uint8Array.from(bytes)
 }
 

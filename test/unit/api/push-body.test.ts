@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream'
+import { deflateSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 import { readPush } from '../../../src/api/pushgateway/push-body.ts'
 import { RequestMemory } from '../../../src/api/edge/request-memory.ts'
@@ -14,4 +15,15 @@ it('verifies the checksums of snappy frames', async () => {
   }
   await expect(push('123456789')).resolves.toMatchObject({ bytesReceived: 27 })
   await expect(push('123456780')).rejects.toThrow('checksum')
+})
+
+it('ignores an unknown encoding, but names it if the body is compressed with it', async () => {
+  const read = async (body, encoding) => {
+    const raw = Object.assign(Readable.from([body]), { headers: { 'content-encoding': encoding } })
+    return (await readPush({ raw, memory: new RequestMemory() }, false)).families()
+  }
+  const text = Buffer.from('done 1\n')
+
+  for (const encoding of ['UTF-8', 'deflate']) expect(await read(text, encoding)).toMatchObject([{ name: 'done' }])
+  await expect(read(deflateSync(text), 'deflate')).rejects.toThrow('content encoding "deflate" is not supported')
 })
