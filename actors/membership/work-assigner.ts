@@ -3,6 +3,7 @@
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { NodeId } from '../../src/model/ids.ts'
+import { isLoopbackUrl } from '../../src/model/net/url.ts'
 import type { SlotWeights } from '../../cluster/placement/plan-work.ts'
 import { costsBySlot, SlotCosts } from '../../cluster/placement/slot-costs.ts'
 import { withFullKey, type WorkItem } from '../../cluster/placement/work-owner.ts'
@@ -166,7 +167,10 @@ export class WorkAssigner {
       inventory: this.#inventories.of(number),
       failingJobs: number === this.#node.number ? this.known.failingJobs() : (this.#liveness.latestOf(number)?.unseen ?? []),
     }))
-    const assignment = { slots: this.#node.table.work, candidates, usesFullKeys: this.#usesFullKeys }
+    const { work: slots, nodes, nats } = this.#node.table
+    // A hive with external NATS servers may have nodes of releases that would not follow this rule
+    const machines = nats === undefined || nodes.every(({ address }) => isLoopbackUrl(address)) ? undefined : nodes
+    const assignment = { slots, candidates, usesFullKeys: this.#usesFullKeys, machines }
     this.work.update(assignment, (node) => this.#stoppedMs(node), restart)
   }
 

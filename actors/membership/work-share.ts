@@ -116,6 +116,7 @@ export class OwnWork implements WorkShare {
 }
 
 function isSameAssignment(a: Assignment, b: Assignment): boolean {
+  if (!isSameList(a.machines ?? [], b.machines ?? [], (one, other) => one.name === other.name)) return false
   return a.usesFullKeys === b.usesFullKeys && isSameList(a.slots, b.slots) && isSameList(a.candidates, b.candidates, isSameCandidate)
 }
 

@@ -1,7 +1,8 @@
 // Decides which node scrapes a target or evaluates a rule group. The table assigns each slot to a node. If that node cannot do an item,
 // because it is down, lacks the item in its configuration or fails to discover its job, another node stands in.
 import type { NodeId } from '../../src/model/ids.ts'
-import type { Labels } from '../../src/model/labels.ts'
+import { labelValue, type Labels } from '../../src/model/labels.ts'
+import { isLoopbackUrl, isProbeUrl } from '../../src/model/net/url.ts'
 import { hashOf, mixed, standIn } from './plan-work.ts'
 
 /** Something that one node does for the whole hive. */
@@ -19,12 +20,15 @@ export type WorkItem = Readonly<{
   job: string
   /** Whether two nodes must not do it at the same time. */
   isExclusive: boolean
+  /** Of a loopback target, which is another program on each machine: the host in its label `instance`. */
+  machine?: string
 }>
 
 export function targetItem(job: string, { url, labels, key }: Readonly<{ url: string; labels: Labels; key: string }>): WorkItem {
   // The address is usually in both the URL and `instance`, and text that occurs twice cancels out in the low bits of FNV-1a
   const keyHash = mixed(hashOf([url, ...labels].join('\xff')))
-  return { keyHash, fullKeyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
+  const item = { keyHash, fullKeyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
+  return isLoopbackUrl(url) && !isProbeUrl(url) ? { ...item, machine: labelValue(labels, 'instance').replace(/:\d+$/, '') } : item
 }
 
 /** The item as releases up to 0.3 place it. */
@@ -64,10 +68,15 @@ export type Assignment = Readonly<{
   candidates: readonly Candidate[]
   /** Whether a candidate runs a release that places targets by their full keys. All nodes must then do so. */
   usesFullKeys?: boolean
+  /** All nodes, the oldest first, if loopback targets stay on their machines. */
+  machines?: readonly Readonly<{ number: NodeId; name: string }>[] | undefined
 }>
 
 /** All nodes with the same assignment get the same result, even if their versions of the item differ. 0 if no candidate has the item. */
-export function ownerOf({ slots, candidates, usesFullKeys }: Assignment, item: WorkItem): NodeId {
+export function ownerOf({ slots, candidates, usesFullKeys, machines }: Assignment, item: WorkItem): NodeId {
+  const local = machines === undefined || item.machine === undefined ? null : localOwner(machines, candidates, item)
+  if (local !== null) return local
+
   const { keyHash, nameHash, job } = usesFullKeys === true ? withFullKey(item) : item
   // The usual case, without allocations: every node decides this for every target of the hive
   if (candidates.every(isUnrestricted)) {
@@ -85,6 +94,19 @@ export function ownerOf({ slots, candidates, usesFullKeys }: Assignment, item: W
   const able = (discovering.length > 0 ? discovering : having).map(({ number }) => number)
   const slot = (key ?? keyHash) % slots.length
   return able.includes(slots[slot]!) ? slots[slot]! : standIn(slot, able)
+}
+
+/**
+ * A loopback target that is named after a node belongs to that node alone: any other would store the wrong machine's samples. The rest stay
+ * with the first node, for which they were written, while that can scrape them. Null if the usual rules apply.
+ */
+function localOwner(machines: NonNullable<Assignment['machines']>, candidates: readonly Candidate[], item: WorkItem): NodeId | null {
+  const namesakes = machines.filter(({ name }) => name === item.machine)
+  if (namesakes.length > 0) return candidates.find(({ number }) => namesakes.some((node) => node.number === number))?.number ?? 0
+
+  const first = candidates.find(({ number }) => number === machines[0]!.number)
+  const hasItem = first !== undefined && first.inventory?.keys.has(item.keyHash) !== false
+  return hasItem && !first.failingJobs.includes(item.job) ? first.number : null
 }
 
 /**

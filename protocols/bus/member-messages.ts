@@ -1,7 +1,8 @@
-// Requests on the peer port of a hive that manages NATS, as JSON. They need neither NATS nor an open storage, and mutual TLS is their only
+// Requests on the peer port of a hive that manages NATS, as JSON. They do not need NATS, and mutual TLS is their only
 // authentication. Nodes repeat their greetings every few seconds, so a lost one only delays them.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Address } from '../../src/model/net/address.ts'
+import type { ClusterStatus } from '../http/cluster-responses.ts'
 import type { Generation } from './nats-generation.ts'
 
 /** The name of a message follows this path. */
@@ -21,6 +22,9 @@ export type Greeting = Readonly<{
   preparation: Readonly<{ id: string; isSaved: boolean }> | null
   /** Why the sender cannot run a NATS server; '' if it can. */
   problem: string
+  /** Of the files of `promhive add`, and of the Alertmanager's configuration; '' if the sender has none. */
+  targetsDigest: string
+  routesDigest: string
 }>
 
 /** What a new node needs for its checks. */
@@ -41,12 +45,26 @@ export type Introduction = Readonly<{
   seenAs: string
 }>
 
+/** A file of `promhive add`. `base64` is null if it was removed. Paths are relative to the directory of the configuration. */
+export type TargetFile = Readonly<{ path: string; modifiedMs: number; base64: string | null }>
+export type ServiceFile = Readonly<{ path: string; base64: string; isSecret: boolean }>
+/** `skipped`: files and directories that exist, but cannot be read. */
+export type ServiceFiles = Readonly<{ files: readonly ServiceFile[]; skipped: readonly string[] }>
+
+/** An address that the hive scrapes successfully. All but `remote` ones are on loopback, and each node needs its own. */
+export type Endpoint = Address & Readonly<{ kind: 'remote' | 'prober' | 'nodeExporter' }>
+
 /** `dialed` is the host to which the request was sent. With `seenAs`, it lets a node find its own address. */
 export type MemberMessages = {
   greet: (request: Readonly<{ greeting: Greeting; dialed: string }>) => Readonly<{ greeting: Greeting; seenAs: string }>
   introduce: (request: Readonly<{ dialed: string }>) => Introduction
   /** Returns those ports of the node at this address to which the receiver cannot connect. */
   probe: (request: Address) => readonly number[]
+  targetFiles: (request: null) => readonly TargetFile[]
+  serviceFiles: (request: null) => ServiceFiles
+  /** These two fail until the node is ready. */
+  status: (request: null) => ClusterStatus
+  endpoints: (request: null) => readonly Endpoint[]
 }
 
 export type MemberRequest<Name extends keyof MemberMessages> = Parameters<MemberMessages[Name]>[0]

@@ -62,6 +62,7 @@ const usage = `promhive <command> [flags]
   init          write the configuration and the first alerts for this machine; with --service, also start a service
   add           check a machine or a web site, and monitor it
   remove        stop monitoring it
+  join          make this machine a node of a hive, after \`promhive cluster invite\` on a member
   serve         scrape, store, query and alert (default); its flags are those of Prometheus
   alertmanager  receive alerts, group them and send notifications; its flags are those of Alertmanager
   pushgateway   store metrics that batch jobs push; its flags are those of Pushgateway
@@ -86,6 +87,7 @@ async function run() {
   if (command === 'tool') return (await load('tool')).tool(rest)
   if (command === 'cluster') return (await load('tool')).cluster(rest)
   if (command === 'init' || command === 'add' || command === 'remove') return (await load('tool')).setup(command, rest)
+  if (command === 'join') return (await load('tool')).join(rest)
   if (command === 'migrate') return (await load('tool')).migrate(rest)
   if (command === 'completion') return (await load('tool')).completion(rest, load)
   if (command === 'amtool') return (await load('amtool')).amtool(rest)

@@ -6,7 +6,21 @@ import { promisify } from 'node:util'
 import { Process, until } from '../support/processes.ts'
 
 /** `monitor` shares the network of the test, whose own servers are the other names at its address. */
-const hosts = { monitor: 1, shop: 1, chat: 1, nats: 1, web1: 2, web2: 3, spare: 4, old: 5, second: 6, debian: 7, packaged: 8, ansible: 9 }
+const hosts = {
+  monitor: 1,
+  shop: 1,
+  chat: 1,
+  web1: 2,
+  web2: 3,
+  spare: 4,
+  old: 5,
+  second: 6,
+  first: 19,
+  third: 20,
+  debian: 7,
+  packaged: 8,
+  ansible: 9,
+}
 const addressOf = (name) => `192.0.2.${hosts[name]}`
 
 export async function bootMachine(name) {

@@ -6,7 +6,7 @@
 #   DEBIAN_MIRROR   instead of debootstrap's default
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-tests=(tutorial migrate)
+tests=(tutorial migrate hive)
 if [ -e "test/install/${1:-}.test.ts" ]; then
   tests=("$1")
   shift
@@ -34,7 +34,7 @@ if [[ $files = *tutorial* ]] && ! compgen -G "$base/srv/0.3.0/*.deb.sha256" >/de
 fi
 rm -f "$base"/srv/promhive*
 node test/support/build.ts
-npm run -s package -- --quick --output="$base/srv"
+npm run -s package -- --quick --nats-server="$(command -v nats-server)" --output="$base/srv"
 
 DEBIAN_ROOT=$base DEBIAN_MACHINES=$work DEBIAN_CGROUP=$cgroup unshare --net --pid --mount-proc --fork --kill-child sh -ec '
   ip link set lo up

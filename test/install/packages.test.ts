@@ -20,7 +20,7 @@ function newFolder(name) {
 }
 
 /** The main job: a scrape, a query, a rule and a notification. @returns the build information of the server. */
-async function expectServer(promhive, folder, env = {}) {
+async function expectServer(promhive, folder, env = {}, flags = []) {
   const address = `127.0.0.1:${await freePort()}`
   const config = join(folder, 'prometheus.yml')
   const pager = await startWebhooks()
@@ -42,6 +42,7 @@ async function expectServer(promhive, folder, env = {}) {
       `--web.listen-address=${address}`,
       `--alertmanager.config.file=${folder}/alertmanager.yml`,
       '--alertmanager.web.listen-address=127.0.0.1:0',
+      ...flags,
     ],
     env,
   )
@@ -94,7 +95,7 @@ async function expectInstall(name, source, scope) {
   await expectServer(join(folder, isGlobal ? 'bin' : 'node_modules/.bin', 'promhive'), folder)
 }
 
-const missing = skipReason('npm', 'git', 'dpkg-deb')
+const missing = skipReason('npm', 'git', 'dpkg-deb', 'nats-server')
 
 describe.skipIf(missing)(`packages ${missing}`, () => {
   beforeAll(() => (directory = temporaryDirectory()).remove)
@@ -107,15 +108,17 @@ describe.skipIf(missing)(`packages ${missing}`, () => {
     for (const scope of ['global', 'local']) await expectInstall('file', join(directory.path, file.trim()), scope)
   })
 
-  it(`the tarball runs without Node, and the Debian package has the same program`, options, async () => {
+  it(`the tarball runs a hive without Node or NATS, and the Debian package has the same program`, options, async () => {
     const folder = newFolder('own node')
     const find = (pattern) => join(folder, globSync(pattern, { cwd: folder })[0])
-    await run(root, node, 'src/cli/package/main.ts', '--quick', `--output=${folder}`)
+    const natsServer = (await run(root, 'which', 'nats-server')).trim()
+    await run(root, node, 'src/cli/package/main.ts', '--quick', `--nats-server=${natsServer}`, `--output=${folder}`)
     await run(folder, 'sh', '-ec', 'sha256sum --check *.sha256; tar -xf *.tar.gz; dpkg-deb --raw-extract *.deb debian')
     const bin = newFolder('bin')
     for (const tool of ['dirname', 'readlink']) symlinkSync((await run(root, 'which', tool)).trim(), join(bin, tool))
     symlinkSync(find('promhive-*/promhive'), join(bin, 'promhive'))
-    expect(await expectServer(join(bin, 'promhive'), folder, { PATH: bin })).toMatchObject({
+    const asHive = ['--cluster.init', `--cluster.secret-file=${folder}/secret`, '--cluster.listen-address=127.0.0.1:7190']
+    expect(await expectServer(join(bin, 'promhive'), folder, { PATH: bin }, asHive)).toMatchObject({
       revision: expect.stringMatching(/^[\da-f]{40}$/),
     })
 
@@ -126,7 +129,7 @@ describe.skipIf(missing)(`packages ${missing}`, () => {
     )
     expect(listing).toContain('./usr/lib/systemd/system/promhive.service')
     expect(readFileSync(find('debian/usr/share/doc/promhive/copyright'), 'utf8')).toMatch(
-      /==> node-linux[^]*==> fastify [^]*==> find-my-way /,
+      /==> node-linux[^]*==> fastify [^]*==> find-my-way [^]*==> nats-server/,
     )
   })
 })

@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
-import { Process, until } from '../support/processes.ts'
+import { until } from '../support/processes.ts'
 import { bootMachine } from './debian-machine.ts'
 
 const work = process.env['DEBIAN_MACHINES']
@@ -256,6 +256,7 @@ describe.skipIf(work === undefined)('the manual (skipped unless run by npm run t
     expect((await api(old, 'status/flags'))['config.fallback-path']).toBe('/var/cache/promhive')
     await expect(shell('promhive cluster backup backup')).rejects.toThrow('--web.enable-admin-api')
     await nextStep(secondDay, old)
+    expect(secondDay).toEqual([])
     await untilCount(old, 'mine', 1)
     await shell('promhive cluster backup backup')
     await sleep(2 * downAfterSeconds * 1000)
@@ -271,33 +272,6 @@ describe.skipIf(work === undefined)('the manual (skipped unless run by npm run t
     expect(await shell('systemd-analyze verify promhive.service; systemctl reload promhive')).toBe('')
     await expectData(old)
     await old.powerOff()
-  })
-
-  it('grows into a hive, whose second node keeps alerting without the first', async () => {
-    const nats = new Process('nats-server', ['--addr=192.0.2.1', '--jetstream', `--store_dir=${work}/nats`])
-    onTestFinished(() => nats.stop())
-    await ready(monitor)
-    const expectData = await dataOf(monitor)
-    await nextStep(secondDay, monitor)
-    await expectData(monitor)
-    const second = await boot('second')
-    copyBackup(monitor, second)
-    await nextStep(secondDay, second)
-    expect(secondDay).toEqual([])
-    await ready(second)
-    const status = () => second.shell('promhive cluster status')
-    await expect
-      .poll(status, { timeout: 150_000, interval: 5_000 })
-      .toMatch(/2 copies each: all is where it should be\nSurvives the loss .*\n$/)
-    await monitor.powerOff()
-    // `web2` is in the same group of alerts, whose next notification would take five minutes
-    await soon('the first node is down', async () =>
-      (await get(second, 'http://127.0.0.1:9093/api/v2/alerts')).includes('monitor:9090 is down'),
-    )
-    const heartbeats = received('/heartbeat').length
-    await soon('the second node notifies', () => received('/heartbeat').length > heartbeats)
-    await expectData(second)
-    await second.powerOff()
   })
 
   it("runs beside Debian's Prometheus", async () => {

@@ -91,7 +91,7 @@ async function serverItems(root, command, has) {
 export async function publicInterface(root) {
   const has = (path) => existsSync(join(root, path))
   const servers = ['serve', 'alertmanager', 'pushgateway'].filter((command) => has(`src/cli/${command}`))
-  const commands = ['tool', 'amtool', 'sim', 'chaos', 'init', 'add', 'completion', 'try', 'migrate'].filter((command) =>
+  const commands = ['tool', 'amtool', 'sim', 'chaos', 'init', 'add', 'completion', 'try', 'migrate', 'join'].filter((command) =>
     has(`src/cli/${command}`),
   )
   if (has('src/cli/tool/cluster.ts')) commands.push('cluster')

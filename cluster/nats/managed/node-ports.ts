@@ -1,6 +1,5 @@
 // The three consecutive ports of a node: for requests of other nodes (the peer port), for clients of NATS, and for its routes.
 import { createServer, type Server } from 'node:net'
-import { Cancel } from '../../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { errnoOf } from '../../../src/base/file-errors.ts'
 import { parseAddress, printAddress, type Address } from '../../../src/model/net/address.ts'
@@ -25,11 +24,14 @@ export function parsePeerAddress(text: string, what: string, defaultPort = defau
 /** Those ports of another node that accept no connection. */
 export async function closedPorts(peer: Address): Promise<number[]> {
   const addresses = allAddresses(peer)
-  const cancel = new Cancel()
-  const timer = setTimeout(() => cancel.cancel(), connectMs)
-  const results = await Promise.allSettled(addresses.map(async (address) => (await openSocket(address, connectMs, cancel)).destroy()))
-  clearTimeout(timer)
-  return addresses.filter((_, i) => results[i]!.status === 'rejected').map(({ port }) => port)
+  const areOpen = await Promise.all(addresses.map(acceptsConnection))
+  return addresses.filter((_, i) => !areOpen[i]).map(({ port }) => port)
+}
+
+export async function acceptsConnection(address: Address): Promise<boolean> {
+  const socket = await openSocket(address, connectMs, AbortSignal.timeout(connectMs)).catch(() => null)
+  socket?.destroy()
+  return socket !== null
 }
 
 /** @throws PromhiveError UNAVAILABLE, with the cure. */

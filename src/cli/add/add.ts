@@ -1,7 +1,7 @@
 // `promhive add` and `promhive remove`. A target is checked first, so that a typing error is reported now and not by an alert.
-import { rmSync } from 'node:fs'
 import { PromhiveError } from '../../base/errors.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
+import { isLoopbackUrl } from '../../model/net/url.ts'
 import { describeDisks, identifyExporter, knownExporters, nodeExporterPort, portOf } from '../init/exporters.ts'
 import { sitesJob } from '../init/prometheus-file.ts'
 import { toolPorts, type ToolIo } from '../tool/tool-io.ts'
@@ -21,11 +21,18 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
   if (flags.job !== undefined && (kind === 'sites' || flags.job === sitesJob))
     throw new PromhiveError('BAD_REQUEST', `cannot use --job=${flags.job}: all web sites, and only they, have the job ${sitesJob}`)
   const job = files.jobOf(kind)
-  const targets = kind === 'sites' ? [await checkedSite(addressOf(argument), job, flags)] : await checkedExporters(argument, flags, io)
+  // In a hive, the name says which node scrapes a loopback address
+  const nodeName = kind === 'machines' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
+  const named = nodeName === null ? flags : { name: nodeName, ...flags }
+  const targets = kind === 'sites' ? [await checkedSite(addressOf(argument), job, flags)] : await checkedExporters(argument, named, io)
   const listed = files.list()
   for (const target of targets) {
     const { instance, __metrics_path__: path = '' } = target.labels
-    const same = listed.find(({ address, metricsPath }) => address === target.address && metricsPath === path)
+    const isOfOtherNode = (other: ListedTarget): boolean =>
+      nodeName !== null && files.isAdded(other) && ![instance, other.address].includes(other.instance)
+    const same = listed
+      .filter((other) => !isOfOtherNode(other))
+      .find(({ address, metricsPath }) => address === target.address && metricsPath === path)
     const namesake = listed.find((other) => other.instance === instance)
     if (same !== undefined) io.print(`${same.instance} is already in ${same.file}`)
     else if (namesake === undefined) io.print(`Added ${instance} (${target.detail}) in ${files.write(kind, target)}`)
@@ -109,14 +116,18 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
     (path === null || path === (metricsPath || '/metrics'))
   const files = new TargetFiles(directory, io)
   const listed = files.list()
-  const meant = listed.filter(isMeant)
+  // In a hive, several nodes may have a target at this loopback address
+  const nodeName = argument !== null && argument.kind !== 'site' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
+  const isOwn = ({ address, instance }: ListedTarget): boolean =>
+    nodeName === null || instance === address || instance.startsWith(`${nodeName}:`)
+  const meant = listed.filter(isMeant).filter(isOwn)
   if (meant.length === 0)
     throw new PromhiveError('NOT_FOUND', `cannot remove ${text}: ${files.configFile} and its files have no such target`)
   const shared = meant.find((target) => !files.isAdded(target) || listed.some((other) => other.file === target.file && !isMeant(other)))
   if (shared !== undefined)
     throw new PromhiveError('BAD_REQUEST', `cannot remove ${shared.instance}: \`promhive add\` has not written it. Edit ${shared.file}`)
   for (const { instance, file } of meant) {
-    rmSync(file, { force: true })
+    files.remove(file)
     io.print(`Removed ${instance}`)
   }
 }

@@ -1,16 +1,32 @@
 // The targets of a directory that `promhive init` wrote. Each added target is a file for file_sd_configs.
 // With one file for all, `add` would have to rewrite what people have edited, and two commands at once could lose a target.
 import { hash } from 'node:crypto'
-import { accessSync, chmodSync, constants, existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  fchmodSync,
+  linkSync,
+  lutimesSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join, resolve } from 'node:path'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { unlessAbsent } from '../../base/file-errors.ts'
+import { removedSuffix, sharedMarker, targetDirectories } from '../../config/init-layout.ts'
 import { loadConfig, type LoadResult } from '../../config/prometheus-config.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { parseTargetGroups } from '../../discovery/target-file.ts'
 import { labelValue } from '../../model/labels.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
 import { printProblem } from '../../schema/problem.ts'
-import { addedJobs, targetDirectories } from '../init/prometheus-file.ts'
+import { addedJobs } from '../init/prometheus-file.ts'
 import { defaultBlackboxAddress, serviceDirectory } from '../init/setup.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { serviceVariables } from '../init/local-service.ts'
@@ -90,18 +106,44 @@ export class TargetFiles {
     const pairs = needed.map(([name, value]) => `    ${name}: ${JSON.stringify(value)}\n`)
     const draft = `${path}.${process.pid}`
     mkdirSync(directory, { recursive: true })
+    // In a hive, the service may write to this directory, so root must follow no link in it
+    const file = openSync(draft, 'wx')
     try {
-      writeFileSync(draft, `- targets: [${JSON.stringify(address)}]\n${pairs.length === 0 ? '' : '  labels:\n'}${pairs.join('')}`, {
-        flush: true,
-      })
+      const text = `- targets: [${JSON.stringify(address)}]\n${pairs.length === 0 ? '' : '  labels:\n'}${pairs.join('')}`
+      writeFileSync(file, text, { flush: true })
       // The service must be able to read it, whatever root's umask is
-      chmodSync(draft, 0o644)
+      fchmodSync(file, 0o644)
       // Unlike a rename, this overwrites nothing
       linkSync(draft, path)
     } finally {
+      closeSync(file)
       rmSync(draft, { force: true })
     }
+    rmSync(path + removedSuffix, { force: true })
     return path
+  }
+
+  remove(path: string): void {
+    if (this.nodeName === null) return rmSync(path, { force: true })
+
+    // The other nodes would bring back a file that is merely missing. They compare the times
+    unlessAbsent(() => {
+      renameSync(path, path + removedSuffix)
+      lutimesSync(path + removedSuffix, new Date(), new Date())
+    })
+  }
+
+  /** The name of the node that shares these targets with its hive; null if they are not shared. */
+  get nodeName(): string | null {
+    const marker = join(this.#directory, targetDirectories.machines, sharedMarker)
+    const file = unlessAbsent(() => openSync(marker, constants.O_RDONLY | constants.O_NOFOLLOW))
+    if (file === null) return null
+
+    try {
+      return readFileSync(file, 'utf8')
+    } finally {
+      closeSync(file)
+    }
   }
 }
 

@@ -1,10 +1,11 @@
 // The contents of the directory that `promhive init` writes.
 import { join } from 'node:path'
 import { shellWord } from '../../base/escapes.ts'
+import { targetDirectories } from '../../config/init-layout.ts'
 import { alertmanagerFile } from './alertmanager-file.ts'
 import type { NewFile } from './new-files.ts'
 import { passwordFiles } from './password.ts'
-import { prometheusFile, targetDirectories } from './prometheus-file.ts'
+import { prometheusFile } from './prometheus-file.ts'
 import { localUrl, type Setup } from './setup.ts'
 import { heartbeatRules, machineRules, siteRules } from './starter-rules.ts'
 

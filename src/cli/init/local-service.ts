@@ -37,6 +37,13 @@ function unquoted(word: string): string {
   return withoutQuotes.replace(/\\(.)/g, '$1')
 }
 
+// systemd removes backslashes twice: when it reads the file, and when it splits $ARGS into words
+export const inFile = (text: string): string => text.replace(/["\\`$]/g, '\\$&')
+const inVariable = (word: string): string => word.replace(/[\s"'\\]/g, '\\$&')
+
+/** The assignment from which `serviceArguments` reads these words. */
+export const argumentsText = (words: readonly string[]): string => `ARGS="${words.map((word) => inFile(inVariable(word))).join(' \\\n  ')}"`
+
 /** `httpConfigFile` is '' unless the service listens, has users, and this user may read the password. */
 export function serviceListener(part: Part, files: Files): Listener | null {
   const words = serviceArguments(files)?.flatMap((word) => word.split(/=(.*)/, 2)) ?? []

@@ -1,11 +1,11 @@
-// Writes a set of files completely or not at all, and never overwrites one.
-import { chmodSync, chownSync, existsSync, lstatSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+// Writes a set of files completely or not at all, and overwrites one only in `replaceWhole`.
+import { chmodSync, chownSync, existsSync, lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
 import type { ToolIo } from '../tool/tool-io.ts'
 
 /** `text` is null for a directory. */
-export type NewFile = Readonly<{ path: string; purpose: string; text: string | null; isSecret?: boolean }>
+export type NewFile = Readonly<{ path: string; purpose: string; text: string | Buffer | null; isSecret?: boolean }>
 
 export function refuseExisting(paths: readonly string[]): void {
   const existing = paths.filter((path) => lstatSync(path, { throwIfNoEntry: false }) !== undefined)
@@ -18,7 +18,7 @@ export function refuseExisting(paths: readonly string[]): void {
 
 export function printContents(files: readonly NewFile[], io: ToolIo): void {
   for (const { path, purpose, text, isSecret } of files)
-    io.print(`\n==> ${path}: ${purpose}\n${isSecret ? '(secret)' : (text ?? '').trimEnd()}`)
+    io.print(`\n==> ${path}: ${purpose}\n${isSecret ? '(secret)' : String(text ?? '').trimEnd()}`)
 }
 
 /**
@@ -51,5 +51,18 @@ export function writeAll(files: readonly NewFile[], groupId: number | null, chec
   } catch (thrown) {
     for (const path of created.reverse()) rmSync(path, { recursive: true })
     throw thrown
+  }
+}
+
+/** A server that reads the file meanwhile gets either its old or its new content. */
+export function replaceWhole(path: string, content: string | Buffer, { mode, gid }: Readonly<{ mode: number; gid: number }>): void {
+  const draft = `${dirname(path)}/.draft-${process.pid}`
+  try {
+    writeFileSync(draft, content, { flag: 'wx', mode: 0o600, flush: true })
+    chownSync(draft, -1, gid)
+    chmodSync(draft, mode)
+    renameSync(draft, path)
+  } finally {
+    rmSync(draft, { force: true })
   }
 }

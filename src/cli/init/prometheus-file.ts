@@ -1,13 +1,11 @@
 // The prometheus.yml that `promhive init` writes. Its comments are the first documentation that a new user reads.
+import { targetDirectories } from '../../config/init-layout.ts'
 import { printDuration } from '../../model/duration.ts'
 import { prefixOf, reachable } from './addresses.ts'
 import { ownCredentials } from './password.ts'
 import { startCommand, type Setup } from './setup.ts'
 
 export const sitesJob = 'sites'
-
-/** The directories to which `promhive add` writes. */
-export const targetDirectories = { machines: 'targets/machines', sites: 'targets/sites' } as const
 
 export const addedJobs = (blackboxAddress: string): string => `  # Exporters from "promhive add HOST". Their files set the label "job".
   - job_name: machines

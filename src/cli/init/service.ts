@@ -43,11 +43,25 @@ export function serviceFiles(setup: Setup): NewFile[] {
 }
 
 /** None if the package has brought the unit. */
-export function unitFiles(): NewFile[] {
+export function unitFiles(): (NewFile & Readonly<{ text: string }>)[] {
   if (isDebianPackage) return []
   const command = program.map((path) => JSON.stringify(path).replaceAll('%', '%%')).join(' ')
   const unit = readFileSync(`${root}examples/promhive-init.service`, 'utf8').replaceAll('/usr/bin/promhive', () => command)
   return [{ path: unitFile, purpose: 'the unit', text: unit }]
+}
+
+const exporter = '/usr/bin/prometheus-blackbox-exporter'
+const dropInFile = '/etc/systemd/system/prometheus-blackbox-exporter.service.d/promhive.conf'
+const modulesFile = `${serviceDirectory}/blackbox.yml`
+
+export const blackbox = {
+  program: exporter,
+  modulesFile,
+  dropIn: {
+    path: dropInFile,
+    purpose: 'keeps that exporter on loopback',
+    text: `[Service]\nExecStart=\nExecStart=${exporter} --config.file=${modulesFile} --web.listen-address=${defaultBlackboxAddress}\n`,
+  },
 }
 
 /**
@@ -55,9 +69,6 @@ export function unitFiles(): NewFile[] {
  * None if it is already installed, because others may then rely on it.
  */
 export function blackboxFiles(): NewFile[] {
-  const exporter = '/usr/bin/prometheus-blackbox-exporter'
-  const dropInFile = '/etc/systemd/system/prometheus-blackbox-exporter.service.d/promhive.conf'
-  const modulesFile = `${serviceDirectory}/blackbox.yml`
   const modules = `# How web sites are probed. After a change: systemctl restart prometheus-blackbox-exporter
 modules:
   http_2xx:
@@ -65,29 +76,27 @@ modules:
     http:
       preferred_ip_protocol: ip4 # with the default, sites that have an IPv6 address seem down if this machine has none
 `
-  const dropIn = `[Service]\nExecStart=\nExecStart=${exporter} --config.file=${modulesFile} --web.listen-address=${defaultBlackboxAddress}\n`
-  const files = [
-    { path: modulesFile, purpose: 'how web sites are probed', text: modules },
-    { path: dropInFile, purpose: 'keeps that exporter on loopback', text: dropIn },
-  ]
+  const files = [{ path: modulesFile, purpose: 'how web sites are probed', text: modules }, blackbox.dropIn]
   // The drop-in of an earlier `init` still needs its modules
   const isOurs = existsSync(dropInFile) || (existsSync('/etc/debian_version') && !existsSync(exporter))
   return isOurs ? files.filter(({ path }) => !existsSync(path)) : []
 }
 
-function run(command: readonly string[], options: SpawnSyncOptions = {}): string {
+export function run(command: readonly string[], options: SpawnSyncOptions = {}): string {
   const { status, stdout, stderr, error } = spawnSync(command[0]!, command.slice(1), { ...options, encoding: 'utf8' })
   if (status !== 0) throw new PromhiveError('UNAVAILABLE', `cannot run ${command.join(' ')}: ${error?.message ?? stderr.trim()}`)
   return stdout
 }
 
-/** Creates user, data directory and files. The files are kept only if that user can run the program and read them. */
-export function installService(files: readonly NewFile[]): void {
+/** Creates user, data directory and files. The files are kept only if that user can read them, or else if `check` passes. */
+export function installService(files: readonly NewFile[], check?: () => void): void {
   if (spawnSync('id', [user]).status !== 0)
     run(['useradd', '--system', '--user-group', '--home-dir', dataDirectory, '--shell', '/usr/sbin/nologin', user])
   const [uid, gid] = [Number(run(['id', '-u', user])), Number(run(['id', '-g', user]))]
   run(['install', '-d', '-m', '750', '-o', user, '-g', String(gid), dataDirectory])
-  writeAll(files, gid, () => run([...program, 'tool', 'check', 'config', `${serviceDirectory}/prometheus.yml`], { uid, gid, cwd: '/' }))
+  const checkConfig = (): unknown =>
+    run([...program, 'tool', 'check', 'config', `${serviceDirectory}/prometheus.yml`], { uid, gid, cwd: '/' })
+  writeAll(files, gid, check ?? checkConfig)
 }
 
 /** @param url where the server will respond. */

@@ -1,11 +1,12 @@
 // The choices of `promhive init`, and the command line of the server that follows from them.
 import { join } from 'node:path'
 import { shellWord } from '../../base/escapes.ts'
+import { serviceDirectory } from '../../config/init-layout.ts'
 import { isLoopback, prefixOf, reachable, urlOf } from './addresses.ts'
 import type { Destination } from './destinations.ts'
 import type { Exporter } from './exporters.ts'
 
-export const serviceDirectory = '/etc/promhive'
+export { serviceDirectory }
 export const flagsFile = `${serviceDirectory}/promhive.env`
 export const dataDirectory = '/var/lib/promhive'
 export const defaultBlackboxAddress = '127.0.0.1:9115'

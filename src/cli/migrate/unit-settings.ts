@@ -1,4 +1,5 @@
 // Carries the settings of the old units over to Promhive's unit, and refuses those that it cannot reproduce.
+import { argumentsText, inFile } from '../init/local-service.ts'
 import { unitFiles } from '../init/service.ts'
 import { flagsFile } from '../init/setup.ts'
 import { ownUnit, refusal, type Account, type Plan } from './plan.ts'
@@ -61,13 +62,10 @@ export function sharedEnvironment(units: readonly Unit[]): Record<string, string
 }
 
 export function flagsText(words: readonly string[], environment: Readonly<Record<string, string>>): string {
-  // systemd removes backslashes twice: when it reads the file, and when it splits $ARGS into words
-  const inFile = (text: string): string => text.replace(/["\\`$]/g, '\\$&')
-  const inVariable = (word: string): string => word.replace(/[\s"'\\]/g, '\\$&')
   return [
     '# The flags of promhive serve. After a change: systemctl restart promhive',
     ...Object.entries(environment).map(([name, value]) => `${name}="${inFile(value)}"`),
-    `ARGS="${words.map((word) => inFile(inVariable(word))).join(' \\\n  ')}"\n`,
+    `${argumentsText(words)}\n`,
   ].join('\n')
 }
 
@@ -86,7 +84,7 @@ export function serviceFilesFor(units: readonly Unit[], { account, words, logDir
     ...logDirectories.map((path) => `ReadWritePaths=${JSON.stringify(path).replaceAll('%', '%%')}`),
   ]
   return [
-    ...unitFiles().map(({ path, text }) => ({ path, text: text!, mode: 0o644 })),
+    ...unitFiles().map(({ path, text }) => ({ path, text, mode: 0o644 })),
     { path: dropInFile, text: `${dropIn.join('\n')}\n`, mode: 0o644 },
     // The environment may have secrets
     { path: flagsFile, text: flagsText(words, sharedEnvironment(units)), mode: 0o600 },

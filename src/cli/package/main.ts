@@ -1,4 +1,4 @@
-// `npm run package`: a tarball and a Debian package for Linux on this machine's processor. Both include Node.
+// `npm run package`: a tarball and a Debian package for Linux on this machine's processor. Both include Node and NATS.
 import { Command } from 'commander'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
@@ -11,13 +11,15 @@ import { isBuilt } from '../build/inputs.js'
 import { testedNode } from '../build/own-node.js'
 import { hasNodePackage } from '../node-version.js'
 import { writeDebianPackage } from './debian.ts'
+import { includeNatsServer } from './nats-server.ts'
 import { writeProgramTree } from './program-tree.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const command: Command = new Command('npm run package --')
   .option('--output <directory>', 'where to write the packages', 'dist-packages')
+  .option('--nats-server <file>', 'the program to include, default one that Go builds')
   .option('--quick', 'for tests: use an up-to-date dist/ as it is, and compress little', false)
-const { output, quick } = command.parse().opts<{ output: string; quick: boolean }>()
+const { output, quick, natsServer } = command.parse().opts<{ output: string; quick: boolean; natsServer?: string }>()
 
 if (process.platform !== 'linux' || !hasNodePackage()) command.error('Packages are built on Linux with glibc, on x64 or arm64.')
 const node = testedNode(root) ?? command.error('The Node for the packages cannot be installed.')
@@ -40,6 +42,8 @@ try {
   mkdirSync(output, { recursive: true })
   const tree = join(stage, name)
   writeProgramTree(root, node, tree)
+  if (!(await includeNatsServer(tree, natsServer)))
+    console.error('The packages have no nats-server, so a hive needs one on the PATH. To include it, install Go or give --nats-server.')
   const tarFlags = ['--sort=name', '--owner=0', '--group=0', '--mode=u+w,go=rX', `--use-compress-program=gzip -${quick ? 1 : 6}`]
   writeWithChecksum(`${name}.tar.gz`, (path) => execFileSync('tar', [...tarFlags, '-cf', path, '-C', stage, name]))
   if (spawnSync('dpkg-deb', ['--version']).status !== 0) console.error('No Debian package is built, because dpkg-deb is not installed.')

@@ -13,6 +13,7 @@ import { isDrainComplete } from './drain-progress.ts'
 import { giveToOwner, restoreBackup } from './restore-backup.ts'
 import { progressBar, sleep, toolPorts, type ToolIo } from './tool-io.ts'
 import { printVerification, verify } from './verify.ts'
+import { addServiceVerbs } from '../join/commands.ts'
 import { defaultUrl } from '../init/local-service.ts'
 
 const askAgainMs = 1_000
@@ -60,6 +61,7 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     '--json',
     'print the answer of the API',
   )
+  addServiceVerbs(program, io)
   const noWait = ['--no-wait', 'do not wait until the copies are complete'] as const
   const drain: Command = verb(
     'drain <node...>',

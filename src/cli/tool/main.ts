@@ -1,6 +1,7 @@
 // The entry points of `promhive tool` and of the other commands that are built with it. Each runs a command line to its exit code.
 import { type Command, CommanderError } from 'commander'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
+import { joinCommand } from '../join/commands.ts'
 import { exitCodes } from './check/io.ts'
 import { clusterCommands } from './cluster.ts'
 import { toolCommands } from './commands.ts'
@@ -22,6 +23,11 @@ export async function setup(name: 'init' | 'add' | 'remove', argv: readonly stri
   return run((await import('../add/command.ts'))[`${name}Command`], argv)
 }
 
+/** Runs a command line of `promhive join`. */
+export function join(argv: readonly string[]): Promise<number> {
+  return run(joinCommand, argv)
+}
+
 /** Runs a command line of `promhive migrate`. */
 export async function migrate(argv: readonly string[]): Promise<number> {
   return run((await import('../migrate/command.ts')).migrateCommand, argv)
@@ -41,6 +47,7 @@ export async function completion(
         init: initCommand(io, ended),
         add: addCommand(io),
         remove: removeCommand(io),
+        join: joinCommand(io),
         migrate: migrateCommand(),
         tool: toolCommands(io, ended),
         cluster: clusterCommands(io, ended),

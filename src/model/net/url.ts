@@ -100,3 +100,6 @@ export function isLoopbackUrl(text: string): boolean {
 export function machineOf(url: string): string {
   return isLoopbackUrl(url) ? 'localhost' : (URL.parse(url)?.hostname ?? url)
 }
+
+/** Whether a scrape asks a prober, which reports on its `target` and not on its own machine. */
+export const isProbeUrl = (url: string): boolean => /[?&]target=/.test(url)

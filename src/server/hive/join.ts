@@ -131,7 +131,7 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       membership,
       natsFull: () => nats.link.fullStorage.reason,
       natsHealth,
-      metrics: () => [...clusterMetrics(membership), ...nats.metrics(), natsHealth.metric()],
+      metrics: () => [...clusterMetrics(membership), ...nats.metrics(), natsHealth.metric(), ...(managed?.metrics() ?? [])],
       async close() {
         natsHealth.stop()
         membership.stop()

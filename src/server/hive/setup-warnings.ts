@@ -12,7 +12,7 @@ import type { Logger } from '../../base/logger.ts'
 import { decodeText } from '../../base/text-file.ts'
 import type { PrometheusConfig } from '../../config/prometheus-config.ts'
 import { quote } from '../../model/labels.ts'
-import { isLoopbackUrl } from '../../model/net/url.ts'
+import { isLoopbackUrl, isProbeUrl } from '../../model/net/url.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Settings } from '../prometheus/settings.ts'
@@ -117,9 +117,14 @@ const differenceTexts = {
     `Nodes discover different targets for job ${quote(job)}, so some may not be scraped. Give all nodes the same target files and discovery servers`,
 }
 
+/** Whether a loopback target is named after a node, which alone scrapes it (cluster/placement/work-owner.ts). */
+const isOfOneNode = ({ machine }: WorkItem, { nats, nodes }: Membership['table']): boolean =>
+  nats !== undefined && machine !== undefined && nodes.some(({ name }) => name === machine)
+
 function summaryOf({ settings, config, membership }: SetupDependencies, { targets }: Discovered): SetupSummary {
   const jobs = new Map(config().scrapeJobs.map(({ options }) => [options.jobName, 0]))
-  for (const { job, fullKeyHash = 0 } of targets) jobs.set(job, ((jobs.get(job) ?? 0) + fullKeyHash) >>> 0)
+  for (const { job, fullKeyHash = 0 } of targets.filter((target) => !isOfOneNode(target, membership.table)))
+    jobs.set(job, ((jobs.get(job) ?? 0) + fullKeyHash) >>> 0)
   const flags = equalFlags.map((name) => [name, hashOf(String(settings.flags[name]).split(',').sort().join())] as const)
   // The paths of these files may differ
   const given = [
@@ -137,14 +142,17 @@ function* ownWarnings({ settings, config, isBucketDirectory, membership }: Setup
     yield 'A FILESYSTEM bucket must be the same directory on all nodes. Mount a shared file system, or use object storage'
   // Nodes that reach each other on loopback, like those of `npm run hive`, run on one machine
   if (currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))) return
-  // The embedded Pushgateways have the same groups, and a prober reports on its `target`, not on its own machine
+  // The embedded Pushgateways have the same groups
   const gatewayPorts = flags['pushgateway.web.listen-address'].map((address) => /:(\d+)$/.exec(address)?.[1])
-  const isSameEverywhere = (url: string): boolean => /[?&]target=/.test(url) || gatewayPorts.includes(/:(\d+)\//.exec(url)?.[1] ?? '')
+  const isSameEverywhere = (url: string): boolean => isProbeUrl(url) || gatewayPorts.includes(/:(\d+)\//.exec(url)?.[1] ?? '')
+  const isNamed = (job: string): boolean =>
+    membership.table.nats !== undefined &&
+    discovered.targets.every((target) => target.job !== job || target.machine === undefined || isOfOneNode(target, membership.table))
   // With the example configuration, each node scrapes only itself
   const targets = settings.example === undefined ? discovered.loopbackTargets.filter(({ url }) => !isSameEverywhere(url)) : []
   const receivers = { remote_write: config().remoteWrite, remote_read: config().remoteRead, alerting: discovered.alertmanagers }
   const users = [
-    ...new Set(targets.map(({ job }) => `job ${quote(job)}`)),
+    ...[...new Set(targets.map(({ job }) => job))].filter((job) => !isNamed(job)).map((job) => `job ${quote(job)}`),
     ...Object.entries(receivers).flatMap(([section, all]) => (all.some(({ url }) => isLoopbackUrl(url)) ? [section] : [])),
   ]
   if (users.length > 0)

@@ -179,7 +179,7 @@ export class Server {
         await opened(this.#opened).roles.follow(effective)
         deps.member?.hive.membership.configure(sharedChecksumOf(effective, settings))
       },
-      complete: (loaded) => this.#teamRules.addTo(deps.trial?.withoutSkippedJobs(loaded) ?? loaded),
+      complete: (loaded) => this.#teamRules.addTo(deps.trial?.withoutSkippedJobs(loaded) ?? deps.member?.managed?.adapt(loaded) ?? loaded),
       file: settings.configFile,
       clock,
       metrics,
@@ -463,6 +463,7 @@ export class Server {
     if (member === null || everyone === null) return
     const deps = { ...this.#backendDependencies(), request: everyone.request, options: apiOptions(this.#settings, this.#random) }
     this.#endSubjects = member.hive.serve(actorSubjects(deps))
+    member.managed?.ready(() => everyone.request(channels.activeTargets, { health: ['up'] }))
   }
 
   #followSavedGroups(): void {

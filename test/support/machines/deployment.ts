@@ -1,6 +1,7 @@
 // How a hive, and the pair that it is compared with, are installed on machines.
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { clusterStatus } from '../../../src/cli/chaos/node-api.ts'
 import { until } from '../processes.ts'
 import type { Machine } from './machine.ts'
 
@@ -71,6 +72,17 @@ export const withManagedNats: Deployment = {
     await Promise.all(machines.map((machine) => machine.die()))
     for (const machine of machines) rmSync(machine.fileOnDisk('node/cluster/nats'), { recursive: true, force: true })
     await Promise.all(machines.map((machine) => machine.boot()))
+  },
+
+  // The operator does nothing. NATS' leaders report a missing server only after some time, so one good status proves little
+  async afterFullDisk(machine) {
+    let goodPolls = 0
+    const isRedundant = async (): Promise<boolean> => {
+      const { settled, warnings = [] } = await clusterStatus(await machine.url(ports.node))
+      goodPolls = settled && !warnings.some((warning) => warning.includes('NATS')) ? goodPolls + 1 : 0
+      return goodPolls >= 15
+    }
+    await until('the redundancy has returned by itself', isRedundant, 180_000, 2_000)
   },
 }
 

@@ -79,7 +79,7 @@ describe('nats-server', () => {
 
   it.each(['2.10.4', '3.0.0'])('may be %s', (version) => expect(ofVersion(version)).resolves.toContain('file'))
   it.each(['2.9.10', '2.10.3'])('may not be %s', (version) => expect(ofVersion(version)).rejects.toThrow(/or newer.*go install/))
-  it.each(['.ci/run'])('has the version of the packages in %s', (file) =>
+  it.each(['.ci/run', 'Dockerfile'])('has the version of the packages in %s', (file) =>
     expect(readFileSync(join(root, file), 'utf8')).toContain(natsVersion),
   )
 })

@@ -19,7 +19,8 @@ export type GreetingDependencies = Readonly<{
   logger: Logger
 }>
 
-const timeoutMs = 2_000
+const quickMs = 2_000
+const patientMs = 10_000
 const conflictKeptMs = 60_000
 
 const conflictTexts = {
@@ -57,16 +58,23 @@ export class Greetings {
   async exchange(contacts: readonly Contact[], seeds: readonly Address[] = []): Promise<void> {
     const greetContact = async (contact: Contact): Promise<void> => {
       // Another node may have taken over the address
-      if ((await this.#greet(contact)) !== contact.node) this.#latest.delete(contact.node)
+      if ((await this.#greet(contact, quickMs))?.node !== contact.node) this.#latest.delete(contact.node)
     }
-    await Promise.all([...contacts.map(greetContact), ...seeds.map((seed) => this.#greet(seed))])
+    await Promise.all([...contacts.map(greetContact), ...seeds.map((seed) => this.#greet(seed, quickMs))])
   }
 
-  /** Returns the node of this hive that has responded, if any. */
-  async #greet(address: Address): Promise<NodeId | null> {
+  /** The greetings of all nodes that respond, including this one. It waits long enough to tell a busy node from a dead one. */
+  async survey(): Promise<ReadonlyMap<NodeId, Greeting>> {
+    const { roster, own } = this.#deps
+    const responses = await Promise.all(roster.others.map((contact) => this.#greet(contact, patientMs)))
+    return new Map([...responses, own()].filter((greeting) => greeting !== null).map((greeting) => [greeting.node, greeting]))
+  }
+
+  /** Null unless a node of this hive responds. */
+  async #greet(address: Address, timeoutMs: number): Promise<Greeting | null> {
     const { client, own } = this.#deps
     const response = await client.send(address, 'greet', { greeting: own(), dialed: address.host }, timeoutMs).catch(() => null)
-    return response !== null && this.#hear(response.greeting, address.host, response.seenAs) ? response.greeting.node : null
+    return response !== null && this.#hear(response.greeting, address.host, response.seenAs) ? response.greeting : null
   }
 
   /** Returns whether the sender belongs to this hive. */

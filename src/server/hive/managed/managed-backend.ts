@@ -1,17 +1,26 @@
-// What the API of a hive has in addition if the hive manages NATS.
+// What the API and the metrics of a hive have in addition if the hive manages NATS.
+import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
 import { runsNats } from '../../../../protocols/bus/nats-generation.ts'
+import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
 import type { ClusterStatus } from '../../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../../protocols/http/node-states.ts'
 import type { ClusterBackend } from '../../../api/prometheus/cluster-routes.ts'
+import { singleMetric, type MetricFamily } from '../../../base/metrics.ts'
 import { nodeNamed } from '../cluster-backend.ts'
 import type { Chores } from './chores.ts'
 import type { Greetings } from './greetings.ts'
 import type { Roster } from './roster.ts'
 import type { ServerChanges } from './server-changes.ts'
 
-type Dependencies = Readonly<{ changes: ServerChanges; roster: Roster; greetings: Greetings; chores: Chores }>
+export type StatusDependencies = Readonly<{
+  membership: NodeMembership
+  changes: ServerChanges
+  roster: Roster
+  greetings: Greetings
+  chores: Chores
+}>
 
-export function managedBackend(backend: ClusterBackend, deps: Dependencies): ClusterBackend {
+export function managedBackend(backend: ClusterBackend, deps: StatusDependencies): ClusterBackend {
   return {
     ...backend,
     status: () => extended(backend.status(), deps),
@@ -19,7 +28,7 @@ export function managedBackend(backend: ClusterBackend, deps: Dependencies): Clu
   }
 }
 
-function extended(status: ClusterStatus, deps: Dependencies): ClusterStatus {
+function extended(status: ClusterStatus, deps: StatusDependencies): ClusterStatus {
   const { generation } = deps.roster
   const { progress } = deps.changes
   const members = status.nodes.filter(({ state }) => state === 'member')
@@ -35,7 +44,7 @@ function extended(status: ClusterStatus, deps: Dependencies): ClusterStatus {
   }
 }
 
-function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: Dependencies): Iterable<string> {
+function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: StatusDependencies): Iterable<string> {
   yield* chores.failures
   yield* greetings.conflicts()
 
@@ -45,8 +54,50 @@ function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: Depen
     if (problem !== '') yield `NATS cannot run on ${name}: ${problem}`
   }
 
+  const byRoutes = Map.groupBy(nodes, ({ number }) => greetings.of(number)?.routesDigest ?? '')
+  byRoutes.delete('')
+  const groups = Array.from(byRoutes.values(), (group) => group.map(({ name }) => name).join(', '))
+  if (groups.length > 1) yield `These nodes have different configurations of the Alertmanager: ${groups.join(' | ')}`
+
   const missing = nodes.filter(({ number }) => runsNats(roster.generation, number) && greetings.of(number) === undefined)
   const names = missing.map(({ name }) => name)
   if (status.cutOff && names.length > 0)
     yield `NATS waits for ${names.join(', ')}. To give up a machine that is gone for good: promhive cluster drain --dead ${names.join(' ')}`
+}
+
+export function managedMetrics({ membership, greetings }: StatusDependencies): MetricFamily[] {
+  const nodes = currentNodes(membership.table)
+  const responding = nodes.flatMap(({ number }) => greetings.of(number) ?? [])
+  const versionsOf = (digestOf: (greeting: Greeting) => string | undefined): number =>
+    new Set(responding.map(digestOf).filter(Boolean)).size
+  const configurations = Math.max(
+    versionsOf(({ node }) => membership.configurationOf(node)),
+    versionsOf(({ routesDigest }) => routesDigest),
+    versionsOf(({ targetsDigest }) => targetsDigest),
+  )
+
+  return [
+    {
+      name: 'promhive_cluster_member_up',
+      help: 'Whether a node responds to this one on its peer port, which does not depend on NATS.',
+      kind: 'gauge',
+      samples: nodes.map(({ name, number }) => ({
+        suffix: '',
+        labels: ['member', name],
+        value: Number(greetings.of(number) !== undefined),
+      })),
+    },
+    singleMetric(
+      'gauge',
+      'promhive_cluster_configurations',
+      'Number of different configurations on the nodes that respond.',
+      configurations,
+    ),
+    singleMetric(
+      'gauge',
+      'promhive_cluster_conflicting_nodes',
+      'Nodes that have the secret of this hive, but belong to another one.',
+      greetings.conflicts().length,
+    ),
+  ]
 }

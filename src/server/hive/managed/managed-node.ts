@@ -15,6 +15,8 @@ import { currentNodes, hasLeft } from '../../../../protocols/http/node-states.ts
 import type { ClusterBackend } from '../../../api/prometheus/cluster-routes.ts'
 import { utf8Text } from '../../../base/bytes.ts'
 import { PromhiveError } from '../../../base/errors.ts'
+import type { MetricFamily } from '../../../base/metrics.ts'
+import type { Loaded } from '../../../config/loaded.ts'
 import { printAddress, type Address } from '../../../model/net/address.ts'
 import { every } from '../../../ports/clock.ts'
 import { makeDurableDirectory, type DiskLock } from '../../../ports/disk.ts'
@@ -23,13 +25,16 @@ import { buildInfo } from '../../prometheus/build-info.ts'
 import type { Settings } from '../../prometheus/settings.ts'
 import type { MemberStorage } from '../member-storage.ts'
 import { Chores } from './chores.ts'
+import { ConfigSharing } from './config-sharing.ts'
 import { firstRoster, type Start, type StartDependencies } from './first-roster.ts'
 import { Greetings } from './greetings.ts'
-import { managedBackend } from './managed-backend.ts'
+import { managedBackend, managedMetrics, type StatusDependencies } from './managed-backend.ts'
 import { MemberClient, peerUrl } from './member-client.ts'
 import { nodeOptionsOf } from './node-options.ts'
+import { withOwnMachine } from './own-machine.ts'
 import { PeerPort } from './peer-port.ts'
 import { contactsIn, Roster } from './roster.ts'
+import { scrapedEndpoints, type ScrapedTarget } from './scraped-endpoints.ts'
 import { ServerChanges } from './server-changes.ts'
 
 type Dependencies = StartDependencies & Readonly<{ secret: string; lock: DiskLock }>
@@ -38,6 +43,7 @@ type Member = Readonly<{ membership: NodeMembership; storage: MemberStorage; cha
 const pollEveryMs = 1_000
 /** While nothing changes, nodes greet each other only this often. */
 const quietGreetingMs = 10_000
+const shareEveryMs = 5_000
 /** How long the start of a member waits for its own server. */
 const serverWaitMs = 2_000
 /** The storage of earlier generations is removed when the hive has been settled for this long. */
@@ -59,6 +65,7 @@ export class ManagedNode {
   readonly #port: PeerPort
   readonly #greetings: Greetings
   readonly #supervisor: NatsSupervisor
+  readonly #sharing: ConfigSharing
   readonly #chores: Chores
   #member: Member | null = null
   #backend: ClusterBackend | null = null
@@ -66,6 +73,7 @@ export class ManagedNode {
   #onServersChanged = (): void => {}
   #stopPolling = (): void => {}
   #greetedMs = -Infinity
+  #sharedMs = -Infinity
   #unsettledMs: number
 
   private constructor({ role, state }: Start, deps: Dependencies) {
@@ -84,6 +92,7 @@ export class ManagedNode {
     this.#roster = new Roster(state, node.listen.port, node.advertised)
     this.#port = new PeerPort(node.listen, client.credentials)
     this.#greetings = new Greetings({ ...deps, roster: this.#roster, port: this.#port, own: () => this.#greeting() })
+    this.#sharing = new ConfigSharing({ ...deps, roster: this.#roster, port: this.#port, greetings: this.#greetings })
     this.#supervisor = new NatsSupervisor({
       ...deps,
       directory: `${directory}/nats`,
@@ -163,9 +172,28 @@ export class ManagedNode {
 
   /** Adds the state of NATS and `drain --dead` to the API of the hive. */
   extend(backend: ClusterBackend): ClusterBackend {
-    const { changes } = this.#member!
-    this.#backend = managedBackend(backend, { changes, roster: this.#roster, greetings: this.#greetings, chores: this.#chores })
+    this.#backend = managedBackend(backend, this.#parts)
     return this.#backend
+  }
+
+  metrics(): MetricFamily[] {
+    return managedMetrics(this.#parts)
+  }
+
+  /** The configuration as it applies to this machine. */
+  adapt(loaded: Loaded): Loaded {
+    const { table, number } = this.#member!.membership
+    return withOwnMachine(loaded, nodeOf(table, number)?.name ?? this.name)
+  }
+
+  /** To be called when the server is ready. @param targets returns those of all nodes. */
+  ready(targets: () => Promise<readonly ScrapedTarget[]>): void {
+    this.#port.handle('status', () => this.#backend!.status())
+    this.#port.handle('endpoints', async () => scrapedEndpoints(await targets()))
+  }
+
+  get #parts(): StatusDependencies {
+    return { ...this.#member!, roster: this.#roster, greetings: this.#greetings, chores: this.#chores }
   }
 
   async close(): Promise<void> {
@@ -183,6 +211,8 @@ export class ManagedNode {
     await this.#listen()
     // The hive may have changed its servers while this node was down
     await this.#greet()
+    // Otherwise this node would be given targets that it does not know
+    await this.#share()
 
     this.#roster.onChange = () => void this.#followRoster()
     const following = this.#followRoster()
@@ -198,6 +228,7 @@ export class ManagedNode {
     void this.#saveRoster()
     const isQuiet = this.#isConnected && this.#member?.changes.progress === null
     if (!isQuiet || this.#deps.clock.monotonicMs() - this.#greetedMs >= quietGreetingMs) void this.#greet()
+    if (this.#deps.clock.monotonicMs() - this.#sharedMs >= shareEveryMs) void this.#share()
 
     void this.#chores.run('change the NATS servers', () => this.#member?.changes.poll())
     void this.#chores.run('remove the storage of former NATS servers', () => this.#removeOldStorage(isQuiet))
@@ -209,6 +240,11 @@ export class ManagedNode {
 
   #saveRoster(): Promise<void> {
     return this.#chores.run('save the addresses of the hive', () => this.#roster.save(this.#deps.disk, this.#deps.directory))
+  }
+
+  #share(): Promise<void> {
+    this.#sharedMs = this.#deps.clock.monotonicMs()
+    return this.#chores.run('share the targets of `promhive add`', () => this.#sharing.poll())
   }
 
   #greet(): Promise<void> {
@@ -264,7 +300,7 @@ export class ManagedNode {
   #greeting(): Greeting {
     const { own, generation, all } = this.#roster
     const preparation = this.#member?.changes.preparation ?? null
-    return { node: own.node, generation, contacts: all, preparation, problem: this.#supervisor.problem }
+    return { node: own.node, generation, contacts: all, preparation, problem: this.#supervisor.problem, ...this.#sharing.digests }
   }
 
   async #introduction(membership: NodeMembership, seenAs: string): Promise<Introduction> {

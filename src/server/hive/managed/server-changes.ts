@@ -11,7 +11,7 @@ import { isPlanner, plannedRows } from '../../../../actors/membership/membership
 import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
 import { chooseServers, needsNewServers } from '../../../../cluster/placement/plan-nats.ts'
 import { nodeOf, type ClusterTable } from '../../../../protocols/bus/cluster-table.ts'
-import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
+import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
 import { relationOf, runsNats, type Generation } from '../../../../protocols/bus/nats-generation.ts'
 import { currentNodes } from '../../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../../base/errors.ts'
@@ -49,7 +49,7 @@ export class ServerChanges {
     this.#deps = deps
   }
 
-  /** While this is set, the node spools its records. All replicas then end at the same offsets, and none has to be copied again. */
+  /** While this is set, the node spools its records. The old logs then stop growing, so that all replicas can reach their ends. */
   get preparation(): Greeting['preparation'] {
     const next = this.#next
     return next && { id: next.id, isSaved: this.#preparation?.id === next.id && this.#preparation.state === 'saved' }
@@ -85,25 +85,26 @@ export class ServerChanges {
     const namesOf = (nodes: readonly NodeId[]): string => nodes.map((node) => nodeOf(membership.table, node)?.name ?? node).join(', ')
     const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot give up ${namesOf(dead)}: ${why}`)
 
-    await greetings.exchange(roster.others)
-    const responding = dead.filter(this.#responds)
+    const alive = await greetings.survey()
+    const responding = dead.filter((node) => alive.has(node))
     if (responding.length > 0) throw refusal(`${namesOf(responding)} still responds. Drain a live node without --dead`)
 
     const { generation } = roster
-    const missing = generation.servers.map(({ node }) => node).filter((node) => !this.#responds(node))
-    if (!dead.some((node) => runsNats(generation, node)) && 2 * missing.length < generation.servers.length) return membership.drain(dead)
-    if (2 * missing.length < generation.servers.length && (await this.#drainsByTable(dead))) return
+    const missing = generation.servers.map(({ node }) => node).filter((node) => !alive.has(node))
+    const hasMajority = 2 * missing.length < generation.servers.length
+    if (!dead.some((node) => runsNats(generation, node)) && hasMajority) return membership.drain(dead)
+    if (hasMajority && (await this.#drainsByTable(dead))) return
 
     const unnamed = missing.filter((node) => !dead.includes(node))
     if (unnamed.length > 0)
       throw refusal(`NATS also runs on ${namesOf(unnamed)}, which does not respond. Bring it back, or name it too if it is gone for good`)
-    const connected = await this.#learnFromOthers()
+    const connected = await this.#learnFrom(roster.others.filter(({ node }) => alive.has(node)))
     if (connected.length > 0) throw refusal(`NATS still works for ${namesOf(connected)}. Check the network, or run this command there`)
     if (roster.generation !== generation) throw refusal('NATS has just moved. Run this command again')
 
     // Nodes that are down must not delay the takeover. When they return, they may cause another change
-    const present = membership.table.nodes.filter(({ number }) => this.#isAble(number))
-    const servers = chooseServers(present, generation, this.#isAble)
+    const present = membership.table.nodes.filter(({ number }) => alive.get(number)?.problem === '')
+    const servers = chooseServers(present, generation, () => true)
     if (servers === null) throw refusal('no remaining member can run NATS. `promhive cluster status` says why')
     this.#takeOver(dead, servers)
   }
@@ -170,10 +171,9 @@ export class ServerChanges {
     }
   }
 
-  /** Adopts the newest table of the nodes that respond. Returns those for which NATS works. */
-  async #learnFromOthers(): Promise<NodeId[]> {
-    const { membership, roster, client } = this.#deps
-    const others = roster.others.filter(({ node }) => this.#responds(node))
+  /** Adopts the newest table of these nodes. Returns those for which NATS works. */
+  async #learnFrom(others: readonly Contact[]): Promise<NodeId[]> {
+    const { membership, client } = this.#deps
     const introductions = await Promise.all(others.map((contact) => client.send(contact, 'introduce', { dialed: contact.host })))
 
     for (const introduction of introductions) membership.learn(tableOf(introduction))

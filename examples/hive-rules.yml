@@ -1,0 +1,57 @@
+# Alerts for a hive that runs NATS itself. "promhive cluster status" says more about each.
+
+groups:
+  - name: hive
+    rules:
+      - alert: HiveNodeDown
+        expr: min by (member) (promhive_cluster_member_up) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The node {{ $labels.member }} does not respond: bring it back, or replace it'
+
+      - alert: HiveNatsDown
+        expr: max(promhive_cluster_cut_off) == 1
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'NATS does not work, so nodes spool new samples on their own disks'
+
+      - alert: HiveRedundancyLost
+        expr: max(promhive_cluster_shards_short_of_copies) > 0 or count(promhive_cluster_nats_server{state!="current"})
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A replica or a NATS server is missing, so the hive may not survive the next failure'
+          promhive_check_selectors: 'false' # a single NATS server has no such metric
+
+      - alert: HiveSpoolFillingUp
+        expr: >-
+          (promhive_cluster_spool_room_bytes < 256 * 2^20
+          or promhive_cluster_spool_room_bytes < -24 * 3600 * deriv(promhive_cluster_spool_room_bytes[15m]))
+          and promhive_cluster_records_kept > 0
+        for: 5m
+        keep_firing_for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} can spool only {{ $value | humanize1024 }}B more, and then loses samples: bring NATS back'
+
+      - alert: HiveConfigurationsDiffer
+        expr: max(promhive_cluster_configurations) > 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The nodes have different configurations: run "sudo promhive cluster pull NODE" on the outdated ones'
+
+      - alert: HiveSplit
+        expr: max(promhive_cluster_conflicting_nodes) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A machine with the secret of this hive belongs to another hive'

@@ -1,0 +1,50 @@
+// Shows how far a new node has come, and then what its hive survives.
+import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts'
+import { currentNodes } from '../../../protocols/http/node-states.ts'
+import { sleep, type ToolIo } from '../tool/tool-io.ts'
+
+const pollEveryMs = 1_000
+/** The verdict follows the NATS servers with some delay. */
+const verdictPollsMax = 25
+
+export async function followJoin(fetchStatus: () => Promise<ClusterStatus>, waits: boolean, io: ToolIo): Promise<void> {
+  let status = await fetchStatus()
+  if (!waits) return io.print(`${status.node} has joined. To see the progress of its copies: sudo promhive cluster status`)
+
+  let printed = ''
+  let verdictPolls = 0
+  while (!isComplete(status) || (mayImprove(status) && verdictPolls++ < verdictPollsMax)) {
+    const line = progressOf(status)
+    if (line !== printed && !isComplete(status)) io.print(line)
+    printed = line
+    io.flush()
+    await sleep(pollEveryMs)
+    status = await fetchStatus()
+  }
+
+  const names = currentNodes(status).map(({ name, alive }) => (alive ? name : `${name} (down)`))
+  io.print(`${status.node} has joined. Nodes: ${names.join(', ')}. NATS runs on ${status.managedNats!.nodes.join(', ')}.`)
+  for (const line of [...(status.warnings ?? []), status.machineLoss!.text]) io.print(line)
+}
+
+const ownEntry = (status: ClusterStatus) => currentNodes(status).find(({ name }) => name === status.node)
+
+function isComplete(status: ClusterStatus): boolean {
+  if (status.cutOff) return false
+
+  // A hive with a dead member may never settle
+  const own = ownEntry(status)
+  const hasDeadMember = status.nodes.some(({ state, alive }) => state === 'member' && !alive)
+  return status.settled || (hasDeadMember && own?.copying === 0 && own.shards > 0)
+}
+
+function mayImprove({ machineLoss, managedNats }: ClusterStatus): boolean {
+  return machineLoss!.survives === 'unknown' || (machineLoss!.survives === 'degraded' && managedNats!.nodes.length > 1)
+}
+
+function progressOf(status: ClusterStatus): string {
+  const { shards = 0, copying = 0, disk } = ownEntry(status) ?? {}
+  if (copying > 0)
+    return `Copying: this node has ${shards} of ${status.shards.length} shards, ${Math.round((disk?.usedBytes ?? 0) / 1e6)} MB`
+  return `Waiting: ${status.underWay.at(-1) ?? 'NATS does not respond yet'}`
+}

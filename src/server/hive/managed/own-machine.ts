@@ -1,0 +1,35 @@
+// Lets each node monitor itself and its machine under its own name, although all have the same files. `promhive init --service` writes
+// these targets with a loopback address and the name of the first machine. cluster/placement/work-owner.ts then leaves them to each node.
+import type { Loaded } from '../../../config/loaded.ts'
+import type { ScrapeJob } from '../../../config/scrape-config.ts'
+import { labelValue, withLabel } from '../../../model/labels.ts'
+import { isLoopbackUrl } from '../../../model/net/url.ts'
+import type { TargetGroup } from '../../../model/target-group.ts'
+
+/** Other exporters of the first machine, such as that of a database, need not run on every node. */
+const jobsOfEveryNode = ['promhive', 'alertmanager', 'node']
+
+/** The machine in the label `instance` of a group with one loopback target. */
+function machineOf({ targets, labels }: TargetGroup): string | undefined {
+  if (targets.length !== 1 || !isLoopbackUrl(`http://${labelValue(targets[0]!, '__address__')}`)) return undefined
+  return /^(.+):\d+$/.exec(labelValue(labels, 'instance'))?.[1]
+}
+
+export function withOwnMachine(loaded: Loaded, nodeName: string): Loaded {
+  const { scrapeJobs } = loaded.config
+  const sections = scrapeJobs.find(({ options }) => options.jobName === 'promhive')?.discovery ?? []
+  const [first, ...others] = sections.flatMap((one) => (one.kind === 'static' ? one.groups.flatMap((group) => machineOf(group) ?? []) : []))
+  // With several machines in the file, the operator has named each one
+  if (first === undefined || first === nodeName || others.length > 0) return loaded
+
+  const renamed = (group: TargetGroup): TargetGroup => {
+    if (machineOf(group) !== first) return group
+    const instance = nodeName + labelValue(group.labels, 'instance').slice(first.length)
+    return { ...group, labels: withLabel(group.labels, 'instance', instance) }
+  }
+  const adapted = (job: ScrapeJob): ScrapeJob => {
+    if (!jobsOfEveryNode.includes(job.options.jobName)) return job
+    return { ...job, discovery: job.discovery.map((one) => (one.kind === 'static' ? { ...one, groups: one.groups.map(renamed) } : one)) }
+  }
+  return { ...loaded, config: { ...loaded.config, scrapeJobs: scrapeJobs.map(adapted) } }
+}

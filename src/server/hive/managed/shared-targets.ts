@@ -1,0 +1,100 @@
+// Keeps the files of `promhive add` equal on all nodes. Of each file, the version with the latest modification time wins. A removal is
+// recorded by renaming the file, and never inferred from its absence: a node with an empty directory must not end all monitoring.
+import { hash } from 'node:crypto'
+import { lstatSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import type { TargetFile } from '../../../../protocols/bus/member-messages.ts'
+import { unlessAbsent } from '../../../base/file-errors.ts'
+import { removedSuffix, sharedMarker, targetDirectories } from '../../../config/init-layout.ts'
+import { pathExists } from '../../../ports/node/exists.ts'
+
+const fileBytesMax = 1 << 20
+
+const isTargetName = (name: string): boolean => /^[^.].*\.yml$/.test(name)
+
+function isNewer(file: TargetFile, other: TargetFile | undefined): boolean {
+  if (other === undefined) return true
+  return file.modifiedMs === other.modifiedMs ? (file.base64 ?? '') > (other.base64 ?? '') : file.modifiedMs > other.modifiedMs
+}
+
+export class SharedTargets {
+  /** Of the contents at the last `scan`; '' if the configuration has no such directories. */
+  digest = ''
+  readonly #root: string
+  #files = new Map<string, TargetFile>()
+
+  /** @param root the directory of the configuration. */
+  constructor(root: string) {
+    this.#root = root
+  }
+
+  /** Tells `promhive add` and `promhive remove` that the directories are shared. */
+  mark(nodeName: string): void {
+    for (const directory of this.#directories) {
+      const path = join(this.#root, directory, sharedMarker)
+      if (unlessAbsent(() => readFileSync(path, 'utf8')) !== nodeName) replace(path, Buffer.from(nodeName))
+    }
+  }
+
+  scan(): TargetFile[] {
+    const directories = this.#directories
+    const found = new Map<string, TargetFile>()
+    for (const directory of directories) {
+      for (const name of readdirSync(join(this.#root, directory))) {
+        const file = unlessAbsent(() => this.#read(`${directory}/${name}`))
+        if (file !== null && isNewer(file, found.get(file.path))) found.set(file.path, file)
+      }
+    }
+
+    const contents = Array.from(found.values(), ({ path, base64 }) => `${path} ${base64}`).sort()
+    this.digest = directories.length === 0 ? '' : hash('sha256', contents.join('\n'))
+    this.#files = found
+    return [...found.values()]
+  }
+
+  /** Takes over those files of another node that are newer. Returns them. */
+  merge(theirs: readonly TargetFile[]): TargetFile[] {
+    this.scan()
+    const directories = this.#directories
+    const newer = theirs
+      .filter(({ path }) => directories.includes(dirname(path)) && isTargetName(basename(path)))
+      .filter((file) => file.base64 !== this.#files.get(file.path)?.base64 && isNewer(file, this.#files.get(file.path)))
+
+    for (const { path, base64, modifiedMs } of newer) {
+      const present = join(this.#root, path)
+      const removed = present + removedSuffix
+      // In this order, a crash cannot leave a target that is scraped although it counts as removed
+      rmSync(base64 === null ? present : removed, { force: true })
+      replace(base64 === null ? removed : present, Buffer.from(base64 ?? '', 'base64'), modifiedMs)
+    }
+    this.scan()
+    return newer
+  }
+
+  get #directories(): string[] {
+    return Object.values(targetDirectories).filter((directory) => pathExists(join(this.#root, directory)))
+  }
+
+  /** Null for files that are not shared. */
+  #read(stored: string): TargetFile | null {
+    const isRemoved = stored.endsWith(removedSuffix)
+    const path = isRemoved ? stored.slice(0, -removedSuffix.length) : stored
+    const stat = lstatSync(join(this.#root, stored))
+    if (!isTargetName(basename(path)) || !stat.isFile() || stat.size > fileBytesMax) return null
+
+    const modifiedMs = Math.round(stat.mtimeMs)
+    return { path, modifiedMs, base64: isRemoved ? null : readFileSync(join(this.#root, path), 'base64') }
+  }
+}
+
+/** Discovery never sees a part of the file. */
+function replace(path: string, bytes: Uint8Array, modifiedMs = Date.now()): void {
+  const draft = join(dirname(path), `.draft-${process.pid}`)
+  try {
+    writeFileSync(draft, bytes, { flush: true })
+    utimesSync(draft, modifiedMs / 1000, modifiedMs / 1000)
+    renameSync(draft, path)
+  } finally {
+    rmSync(draft, { force: true })
+  }
+}
