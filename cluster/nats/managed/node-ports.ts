@@ -67,3 +67,13 @@ export class ReservedPorts {
     }
   }
 }
+
+/** Throws like `listenOn` unless all ports of a node are free. */
+export async function checkPortsAreFree(peer: Address): Promise<void> {
+  const ports = new ReservedPorts()
+  try {
+    await ports.holdOnly(allAddresses(peer))
+  } finally {
+    await ports.holdOnly([])
+  }
+}

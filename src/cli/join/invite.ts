@@ -1,7 +1,7 @@
 // `promhive cluster invite`: makes the service the first node of a hive, and prints what another machine needs to join.
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { allAddresses, defaultPeerPort, ReservedPorts } from '../../../cluster/nats/managed/node-ports.ts'
+import { checkPortsAreFree, defaultPeerPort } from '../../../cluster/nats/managed/node-ports.ts'
 import { findNatsServer } from '../../../cluster/nats/managed/program.ts'
 import { newSecret, readSecret } from '../../../cluster/nats/managed/secret.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -53,9 +53,8 @@ export async function invite(choices: NodeChoices, io: ToolIo): Promise<void> {
 
 async function foundHive(words: readonly string[], secret: string, client: MemberClient, io: ToolIo): Promise<void> {
   const flags = flagsOf(words)
-  const ports = new ReservedPorts()
   await findNatsServer()
-  await ports.holdOnly(allAddresses(nodeOptionsOf(flags).listen)).finally(() => ports.holdOnly([]))
+  await checkPortsAreFree(nodeOptionsOf(flags).listen)
 
   const original = readFileSync(flagsFile)
   const files = [...service.nodeFiles(secret), ...ruleFiles(io)].filter(({ path }) => !existsSync(path))

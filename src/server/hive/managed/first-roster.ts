@@ -2,7 +2,7 @@
 import { readIdentity } from '../../../../actors/membership/identity.ts'
 import { randomHex } from '../../../../actors/membership/joining.ts'
 import { readSavedTable } from '../../../../actors/membership/local-table.ts'
-import { allAddresses, ReservedPorts } from '../../../../cluster/nats/managed/node-ports.ts'
+import { checkPortsAreFree } from '../../../../cluster/nats/managed/node-ports.ts'
 import { findNatsServer } from '../../../../cluster/nats/managed/program.ts'
 import { locally } from '../../../../cluster/nats/managed/supervisor.ts'
 import { serverOn } from '../../../../cluster/placement/plan-nats.ts'
@@ -51,8 +51,7 @@ export async function firstRoster(deps: StartDependencies): Promise<Start> {
   }
 
   await findNatsServer()
-  const ports = new ReservedPorts()
-  await ports.holdOnly(allAddresses(deps.node.listen)).finally(() => ports.holdOnly([]))
+  await checkPortsAreFree(deps.node.listen)
 
   const interrupted = stored?.own.node === 0 && seeds.length > 0 ? stored : null
   const mayFound = settings.flags['cluster.init'] && interrupted === null
