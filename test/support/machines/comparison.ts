@@ -15,6 +15,7 @@ export type Row = Readonly<{ page: Times; resolution: Times; heartbeatGap: Times
 /** A notification that is due. */
 type Change = Readonly<{ alert: string; status: Status; sinceMs: number }>
 
+const usualLaterMsMax = 30_000
 /** How long the pair is waited for. It does not resolve an alert that one of its servers still finds. */
 const pairMsMax = 60_000
 /** A late hive is waited for this much longer, so that the table can say how late it is. */
@@ -24,7 +25,7 @@ const recoveryMsMax = 180_000
 const quietMs = 10_000
 
 export async function compareDuring(site: Site, event: MachineEvent): Promise<Row> {
-  const { laterMsMax = 30_000, blindsAServer = false, restartsAll = false } = event
+  const { laterMsMax = usualLaterMsMax, blindsAServer = false } = event
   const { hive, pair } = site.pagers
   await prepare(site)
 
@@ -32,15 +33,9 @@ export async function compareDuring(site: Site, event: MachineEvent): Promise<Ro
   site.note(`event: ${event.name}`)
   const repair = await event.begin(site)
 
-  const earlierResolutions = setOutage(site, 'earlier', 'resolved')
-  const pages = setOutage(site, 'new', 'firing')
-  await waitFor(site, pages, laterMsMax + overtimeMs)
-  const pagedMs = Date.now()
+  const { pages, resolutions } = await causeOutages(site, event)
 
-  const resolutions = [...(restartsAll ? [] : earlierResolutions), ...setOutage(site, 'new', 'resolved')]
-  await waitFor(site, resolutions, laterMsMax + overtimeMs)
-
-  const hasHeartbeat = (): boolean => hive.heartbeatsMs().at(-1)! > pagedMs
+  const hasHeartbeat = (): boolean => hive.heartbeatsMs().at(-1)! > resolutions.at(-1)!.sinceMs
   const problems = await remaining(() => (hasHeartbeat() ? [] : ['the heartbeat has stopped']), laterMsMax)
 
   // These are judged before the repair, because a notification that comes only afterwards does not count
@@ -71,6 +66,23 @@ async function prepare(site: Site): Promise<void> {
   await waitFor(site, pages, 0)
   // An Alertmanager does not resolve a page of which its peer has not told it yet
   await sleep(2_000)
+}
+
+async function causeOutages(site: Site, event: MachineEvent): Promise<Record<'pages' | 'resolutions', Change[]>> {
+  const { laterMsMax = usualLaterMsMax, buildUpMs = 0, restartsAll = false } = event
+  const builtUpMs = Date.now() + buildUpMs
+  const earlier = setOutage(site, 'earlier', 'resolved')
+  const resolutions = restartsAll ? [] : earlier
+  const pages: Change[] = []
+
+  do {
+    pages.push(...setOutage(site, 'new', 'firing'))
+    await waitFor(site, pages, laterMsMax + overtimeMs)
+
+    resolutions.push(...setOutage(site, 'new', 'resolved'))
+    await waitFor(site, resolutions, laterMsMax + overtimeMs)
+  } while (pages.at(-1)!.sinceMs < builtUpMs)
+  return { pages, resolutions }
 }
 
 async function recover(site: Site, startMs: number): Promise<string[]> {

@@ -12,6 +12,8 @@ export type MachineEvent = Readonly<{
   begin: (site: Site) => Promise<Repair>
   /** How much later than the pair the hive may notify; by default 30 s. */
   laterMsMax?: number
+  /** The time until the fault has its full effect. Outages are repeated until one begins after it. */
+  buildUpMs?: number
   /** A server cannot see some samples, so that a pair, too, can send false pages and resolutions. */
   blindsAServer?: boolean
   /** The pair then forgets its earlier alerts. The hive ends them after its warm-up, which only the recovery waits for. */
@@ -30,6 +32,8 @@ export const isCutOff = (number: number): MachineEvent => ({
 
 export const fills = (number: number): MachineEvent => ({
   name: `m${number} fills`,
+  // Appends succeed until the last page of their file is full
+  buildUpMs: 30_000,
   async begin({ machines, deployment }) {
     const machine = machines[number - 1]
     const free = machine.fillDisk()
@@ -43,6 +47,7 @@ export const fills = (number: number): MachineEvent => ({
 export const slows = (number: number): MachineEvent => ({
   name: `m${number} slows`,
   laterMsMax: 60_000,
+  buildUpMs: 60_000,
   begin: async ({ machines }) => machines[number - 1].slowDisk(4_000),
 })
 
