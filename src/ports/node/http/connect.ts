@@ -41,6 +41,16 @@ export type Proxy = Readonly<{
 /** `dueMs`: performance.now() at which dialing fails. `handshakeMs`: the time for TLS and tunnels after that; Infinity: no limit. */
 type Timeouts = Readonly<{ dueMs: number; handshakeMs: number }>
 
+/** The TCP connection below each socket with layers. */
+const transports = new WeakMap<net.Socket, net.Socket>()
+
+/** Discards the bytes that the peer has not received. After an ordinary close, the kernel keeps sending them for minutes. */
+export function reset(socket: net.Socket): void {
+  const transport = transports.get(socket) ?? socket
+  const isOpenTcp = socket.writable && transport.localPort !== undefined
+  if (isOpenTcp) transport.resetAndDestroy()
+}
+
 /**
  * @param onread for plain sockets. Others are read with `data` events, and are paused.
  * @param done called once, never before this function returns, with a socket that is ready for HTTP.
@@ -65,6 +75,7 @@ export function connect(route: Route, dial: Dial, onread: net.OnReadOpts, { dueM
     }
     build(socket!, layers).then((ready) => {
       clearTimeout(timer)
+      transports.set(ready, socket!)
       return cancelled ? ready.destroy() : done(null, ready)
     }, fail)
   })

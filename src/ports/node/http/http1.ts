@@ -7,7 +7,7 @@ import type { TLSSocket } from 'node:tls'
 import type { ConnectionLimits } from '../../../model/http-options.ts'
 import { BodyBuffer } from '../../body-buffer.ts'
 import { ResponseReader } from './response-parser.ts'
-import { connect, type Route } from './connect.ts'
+import { connect, reset, type Route } from './connect.ts'
 import type { Dial } from './counts.ts'
 import { ExchangeError, isConnectionClosed, packedMemory, type Exchange, type RawResponse } from './exchange.ts'
 
@@ -86,6 +86,9 @@ export class Connection {
   fail(why: Error): void {
     const exchange = this.#exchange
     this.#exchange = null
+    // When the network returns, an abandoned page could arrive after its resolution, and stay open at the pager
+    const isAbandoned = exchange?.request.body !== undefined && exchange.deadline.over === why && !this.#reader!.touched
+    if (isAbandoned && this.#socket !== null) reset(this.#socket)
     this.destroy()
     if (exchange === null) return this.#pool.forget(this)
     exchange.connection = null
