@@ -42,7 +42,9 @@ export async function compareDuring(site: Site, event: MachineEvent): Promise<Ro
   const page = slowest(site, pages)
   const resolution = slowest(site, resolutions)
   problems.push(...checkDelays(site, [...pages, ...resolutions], laterMsMax))
-  if (page.pairMs === Infinity) problems.push('the pair has not sent all pages, so they cannot be compared')
+  // The pair loses a page if it has forgotten to resolve the previous one. That is no excuse for the hive
+  if (page.hiveMs === Infinity) problems.push('the hive has not sent all pages')
+  if (pages.every((one) => delayMs(pair, one) === Infinity)) problems.push('the pair has sent no page to compare with')
 
   const repairMs = Date.now()
   site.note('repair')
