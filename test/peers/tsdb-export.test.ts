@@ -1,11 +1,13 @@
 // A real Prometheus opens what `tsdb export` has written, and accepts new samples. PROMETHEUS names the program.
 import { execFileSync } from 'node:child_process'
-import { readdirSync } from 'node:fs'
+import { readdirSync, renameSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
 import { exportForPrometheus } from '../../src/cli/tool/tsdb/export.ts'
-import { isUlid } from '../../src/tsdb/block/ulid.ts'
+import { nodeDisk } from '../../src/ports/node/disk.ts'
+import { readMeta, writeMeta } from '../../src/tsdb/block/meta.ts'
+import { blockUlid, compactedUlid, isUlid } from '../../src/tsdb/block/ulid.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
-import { compressed, encodeV1, type WireSample } from '../support/remote-write.ts'
+import { compressed, encodeV1, type WireSample, type WireSeries } from '../support/remote-write.ts'
 import { Server, ServerHome } from '../support/server.ts'
 
 const prometheus = process.env['PROMETHEUS'] ?? 'prometheus'
@@ -13,17 +15,12 @@ const minuteMs = 60_000
 
 async function write(server: Server, names: readonly string[], timesMs: readonly number[]): Promise<void> {
   const samples = timesMs.map((timeMs): WireSample => [timeMs % 997, timeMs])
-  const body = compressed(
-    encodeV1(
-      names.map((name) => ({
-        labels: [
-          ['__name__', 'm'],
-          ['name', name],
-        ],
-        samples,
-      })),
-    ),
-  )
+  const series = names.map((name) => ({ labels: Object.entries({ __name__: 'm', name }), samples }))
+  await send(server, series)
+}
+
+async function send(server: Server, series: readonly WireSeries[]): Promise<void> {
+  const body = compressed(encodeV1(series))
   const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' }
   const response = await fetch(`${server.url}/api/v1/write`, { method: 'POST', headers, body: Buffer.from(body) })
   expect(response.status, await response.text()).toBe(204)
@@ -56,6 +53,7 @@ it.skipIf(missingPrograms(prometheus))('gives Prometheus the blocks, head, late 
   await until('a block is cut', () => readdirSync(source).some(isUlid), 90_000)
   await write(server, ['a'], [nowMs - 333 * minuteMs, nowMs - minuteMs, nowMs + 9 * minuteMs])
   await fetch(`${server.url}/api/v1/admin/tsdb/delete_series?match[]=m{name="deleted"}`, { method: 'POST' })
+  await send(server, [{ labels: [['__name__', 'h']], histograms: [{ timeMs: nowMs, countInt: 7, zeroCountInt: 7 }] }])
   let expected = await samplesOf(server)
   expect(expected.size).toBe(3)
   await expect(exportForPrometheus(source, source, io)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
@@ -68,12 +66,16 @@ it.skipIf(missingPrograms(prometheus))('gives Prometheus the blocks, head, late 
     await exportForPrometheus(source, target, io)
     const theirs = await startPrometheus(target)
     expect(await samplesOf(theirs)).toEqual(exported)
+    expect(await theirs.value('histogram_count(h)', nowMs)).toBe(7)
 
     await write(theirs, ['b'], [Date.now() - 1])
     expected = await samplesOf(theirs)
     await theirs.process.stop()
   }
-  expect(new Set(warnings)).toEqual(new Set(['WARNING: samples with a time in the future are left out: 1']))
+  expect([...new Set(warnings)]).toEqual([
+    'WARNING: samples with a time in the future are left out: 1',
+    expect.stringContaining('Prometheus 2 may damage'),
+  ])
 
   const returned = await home.start()
   onTestFinished(async () => void (await returned.process.stop('SIGKILL')))
@@ -94,4 +96,37 @@ it.skipIf(missingPrograms(prometheus, 'promtool'))('leaves no block that ends in
   const theirs = await startPrometheus(home.dataDirectory)
   await write(theirs, ['b'], [Date.now() - 1])
   expect(await theirs.value('count(m)')).toBe(2)
+})
+
+it.skipIf(missingPrograms(prometheus, 'promtool'))('keeps the blocks of several servers, which give them the same names', async () => {
+  const home = new ServerHome({ config: '' })
+  onTestFinished(() => home.remove())
+  const disk = nodeDisk()
+  const second = Math.floor(Date.now() / 1000) - 60
+  const window = { minTime: second * 1000, maxTime: second * 1000 + 1 }
+  const cut = blockUlid(0, window.minTime, window.maxTime, 'in order', 0)
+  const servers = [
+    { name: 'a', ulid: cut, parents: [] },
+    { name: 'b', ulid: cut, parents: [] },
+    { name: 'c', ulid: compactedUlid(window.maxTime, [cut]), parents: [{ ulid: cut, ...window }] },
+  ]
+
+  for (const { name, ulid, parents } of servers) {
+    const source = `${home.path}/${name}`
+    home.write(`${name}/promhive/workers.json`, '')
+    home.write('samples.txt', `m{name="${name}"} 1 ${second}\n# EOF\n`)
+    execFileSync('promtool', ['tsdb', 'create-blocks-from', 'openmetrics', `${home.path}/samples.txt`, source])
+    const block = `${source}/${readdirSync(source).find(isUlid)}`
+    const meta = readMeta(disk, block)
+    writeMeta(disk, block, { ...meta, ulid, compaction: { ...meta.compaction, parents }, shard: { shard: 0, generation: 1 } })
+    renameSync(block, `${source}/${ulid}`)
+
+    const io = { print: () => {}, printError: () => {} }
+    await exportForPrometheus(source, home.dataDirectory, io)
+    await exportForPrometheus(source, home.dataDirectory, io)
+  }
+
+  const theirs = await startPrometheus(home.dataDirectory)
+  expect((await theirs.query('m')).map(({ metric }) => metric['name'])).toEqual(['a', 'b', 'c'])
+  expect(readdirSync(home.dataDirectory).filter(isUlid)).toHaveLength(3)
 })

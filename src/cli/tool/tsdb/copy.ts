@@ -34,18 +34,20 @@ function tryToLink(from: string, to: string): boolean {
   }
 }
 
+/** `adjust` may replace files of the copy before it gets its name. */
+type BlockChanges = Readonly<{ name?: string; adjust?: (draft: string) => void }>
+
 /**
  * Copies a block between data directories, completely or not at all. Both programs replace the files of a block instead of changing them,
  * so directories with the same owner can share these files.
- * @param adjust may replace files of the copy before it gets its name.
  */
-export function copyBlock(ulid: string, from: string, to: string, adjust?: (draft: string) => void): void {
-  const draft = `${to}/${ulid}${creationSuffix}`
+export function copyBlock(ulid: string, from: string, to: string, { name = ulid, adjust }: BlockChanges = {}): void {
+  const draft = `${to}/${name}${creationSuffix}`
   disk.remove(draft)
   try {
     copyTree(`${from}/${ulid}`, draft, { mayLink: statSync(from).uid === statSync(to).uid })
     adjust?.(draft)
-    disk.rename(draft, `${to}/${ulid}`)
+    disk.rename(draft, `${to}/${name}`)
     disk.syncDirectory(to)
   } finally {
     disk.remove(draft)

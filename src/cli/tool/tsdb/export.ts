@@ -13,7 +13,7 @@ import { SampleColumns } from '../../../model/samples.ts'
 import { makeDurableDirectory, type DiskLock } from '../../../ports/disk.ts'
 import { decompressors } from '../../../server/storage/decompressors.ts'
 import { blockNames } from '../../../tsdb/block/directory.ts'
-import { newCompaction, writeMeta } from '../../../tsdb/block/meta.ts'
+import { newCompaction, readMeta, writeMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
 import { writeTombstones } from '../../../tsdb/block/tombstones.ts'
 import { BlockWriter } from '../../../tsdb/block/writer.ts'
@@ -23,9 +23,12 @@ import { hasHead } from '../../../tsdb/wal-import/import-head.ts'
 import { newUlid, toolPorts, type ToolIo } from '../tool-io.ts'
 import { copyBlock } from './copy.ts'
 import { ToolDatabase } from './database.ts'
+import { exportedMeta } from './exported-meta.ts'
 
 const { clock, disk } = toolPorts
 const windowMs = 2 * 3_600_000
+const histogramWarning =
+  'WARNING: if native histograms arrived late or were exported before, Prometheus 2 may damage them when it merges blocks. Version 3 does not'
 
 /** `source` and `target` are real paths, and may be the same. */
 type Export = Readonly<{ source: string; target: string; nowMs: number; warn: (message: string) => void }>
@@ -54,7 +57,10 @@ export async function exportForPrometheus(from: string, to: string, io: Pick<Too
 
   const blocks = blockNames(disk, target)
   if (process.getuid?.() === 0) for (const ulid of blocks) giveToOwner(target, ulid)
-  io.print(`Prometheus can open ${to}. New blocks: ${blocks.filter((ulid) => !earlierBlocks.has(ulid)).length}.`)
+
+  const newBlocks = blocks.filter((ulid) => !earlierBlocks.has(ulid))
+  if (newBlocks.some((ulid) => readMeta(disk, `${target}/${ulid}`).stats.numHistogramSamples > 0)) io.printError(histogramWarning)
+  io.print(`Prometheus can open ${to}. New blocks: ${newBlocks.length}.`)
 }
 
 export function refuseHive(directory: string): void {
@@ -87,20 +93,22 @@ async function withDatabase(path: string, { warn }: Export, use: (database: Tool
   }
 }
 
-function exportBlock({ meta, path, tombstones }: BlockReader, { source, target, nowMs, warn }: Export): void {
+function exportBlock(block: BlockReader, { source, target, nowMs, warn }: Export): void {
+  const { meta, path, tombstones } = block
   if (meta.minTime >= nowMs) {
     warn(`block ${meta.ulid} is left out, because it begins in the future`)
     if (source === target) disk.rename(path, `${source}/future-${meta.ulid}`)
     return
   }
 
-  const adjust = (block: string): void => {
+  const exported = exportedMeta(disk, block, target)
+  const adjust = (copy: string): void => {
     // After a crash, the latest deletions may be only in the log
-    if (tombstones.count > 0) writeTombstones(disk, block, tombstones)
-    if (meta.maxTime > nowMs) writeMeta(disk, block, { ...meta, maxTime: nowMs })
+    if (tombstones.count > 0) writeTombstones(disk, copy, tombstones)
+    if (exported !== meta || meta.maxTime > nowMs) writeMeta(disk, copy, { ...exported, maxTime: Math.min(meta.maxTime, nowMs) })
   }
   if (source === target) adjust(path)
-  else if (!disk.exists(`${target}/${meta.ulid}`)) copyBlock(meta.ulid, source, target, adjust)
+  else if (!disk.exists(`${target}/${exported.ulid}`)) copyBlock(meta.ulid, source, target, { name: exported.ulid, adjust })
 }
 
 function exportHeads(database: ToolDatabase, { target, nowMs, warn }: Export): void {
