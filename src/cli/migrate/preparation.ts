@@ -5,9 +5,11 @@ import { messageOf } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { applicableChanges } from '../../config/version-changes/applicable.ts'
 import { isBefore } from '../../config/version-changes/changes.ts'
+import { nodeSockets } from '../../ports/node/sockets.ts'
 import { reachable } from '../init/addresses.ts'
 import { checkProgramCanServe, program, unitFile } from '../init/service.ts'
 import { dataDirectory, flagsFile } from '../init/setup.ts'
+import { sendsAlertsTo } from './alert-destination.ts'
 import {
   featuresOf,
   hasFlag,
@@ -110,8 +112,8 @@ async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Fo
 
 async function embed({ service, flags }: Found, { alertmanagerUrls }: Observation): Promise<Translation> {
   // The embedded Alertmanager gets all alerts, and would page people whom this Prometheus has never paged
-  if (!alertmanagerUrls.some((url) => new URL(url).port === new URL(service.url).port))
-    throw refusal(`Prometheus sends no alerts to the port of ${service.unit}. With --keep-alertmanager, only Prometheus is replaced`)
+  if (!(await sendsAlertsTo(service.url, alertmanagerUrls, nodeSockets())))
+    throw refusal(`Prometheus sends no alerts to the address of ${service.unit}. With --keep-alertmanager, only Prometheus is replaced`)
 
   if (/^alertmanager_alerts_received_total\{.*version="v1"\} [1-9]/m.test(await getText(service, '/metrics')))
     throw refusal(

@@ -47,6 +47,10 @@ export function checkUnits(units: readonly Unit[]): void {
       if (other !== undefined) throw refusal(`${other} depends on ${unit} (${name}). Remove that dependency first`)
     }
   }
+
+  // Prometheus' filter would also apply to notifications, and the final comparison sends none
+  const filters = new Set(units.map(({ properties }) => (properties['IPAddressDeny'] ?? '').split(/\s+/).sort().join()))
+  if (filters.size > 1) throw refusal('the services have different values of IPAddressDeny=. With --keep-alertmanager, they stay separate')
 }
 
 /** Proxies, cloud credentials and the variables in external labels. */

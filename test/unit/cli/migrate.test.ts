@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { encodeSilence } from '../../../protocols/alertmanager/silence.ts'
 import { serviceArguments } from '../../../src/cli/init/local-service.ts'
+import { sendsAlertsTo } from '../../../src/cli/migrate/alert-destination.ts'
 import { mergeEntries } from '../../../src/cli/migrate/alertmanager-state.ts'
 import { differencesOf } from '../../../src/cli/migrate/differences.ts'
 import { readFlags, translateAlertmanager, translatePrometheus, type Flag } from '../../../src/cli/migrate/flags.ts'
@@ -80,10 +81,32 @@ describe('units', () => {
     expect(() => checkUnits([unit({ WantedBy: 'multi-user.target grafana.service' })])).toThrow('grafana.service depends on a.service')
   })
 
+  it("refuses to put the pager behind Prometheus' address filter", () => {
+    const confined = unit({ IPAddressDeny: '0.0.0.0/0 ::/0', IPAddressAllow: '10.0.0.0/8' })
+    const reordered = unit({ IPAddressDeny: '::/0 0.0.0.0/0', IPAddressAllow: '192.0.2.0/24' })
+
+    expect(() => checkUnits([confined, unit({ IPAddressDeny: '' })])).toThrow('IPAddressDeny=')
+    expect(() => checkUnits([confined, reordered])).not.toThrow()
+    expect(() => checkUnits([confined])).not.toThrow()
+  })
+
   it('joins environments unless they conflict', () => {
     expect(sharedEnvironment([unit({}, { HOME: '/a', A: '1' }), unit({}, { HOME: '/b', A: '1', B: '2' })])).toEqual({ A: '1', B: '2' })
     expect(() => sharedEnvironment([unit({}, { A: '1' }), unit({}, { A: '2' })])).toThrow('$A')
   })
+})
+
+it.each([
+  { target: 'localhost:9093', ips: [], isLocal: true },
+  { target: ':9093', ips: [], isLocal: true },
+  { target: '[::1]:9093', ips: ['::1'], isLocal: true },
+  { target: 'hostname:9093', ips: ['127.0.1.1'], isLocal: true },
+  { target: 'alias:9093', ips: ['192.0.2.1'], isLocal: true },
+  { target: 'central:9093', ips: ['192.0.2.2'], isLocal: false },
+  { target: 'localhost:9094', ips: ['127.0.0.1'], isLocal: false },
+])('alerts for $target reach the local Alertmanager: $isLocal', async ({ target, ips, isLocal }) => {
+  const network = { lookUp: async () => ips, ownAddresses: () => ['192.0.2.1'] }
+  expect(await sendsAlertsTo('http://127.0.0.1:9093', [`http://${target}/api/v2/alerts`], network)).toBe(isLocal)
 })
 
 describe('the comparison', () => {
