@@ -34,6 +34,8 @@ type Entry = Selection & {
 
 const everyMsMax = 600_000
 const quickAttemptsMax = 8
+/** An outage brings no new values of these labels. */
+const lastingLabels = [metricNameLabel, 'job', 'instance', 'le', 'quantile']
 
 export class StoredRounds {
   readonly #deps: StoredDependencies
@@ -101,7 +103,7 @@ export class StoredRounds {
     let found = await this.#read(matchers, state)
 
     // A selector such as errors{code="500"} is empty until the outage, but other series of its metric show what it will find
-    const ofMetric = matchers.filter(({ name }) => [metricNameLabel, 'job', 'instance'].includes(name))
+    const ofMetric = matchers.filter(({ name }) => lastingLabels.includes(name))
     const isEmpty = found.ours.length + found.theirs.length === 0
     if (isEmpty && exactName(matchers) !== '' && ofMetric.length < matchers.length) found = await this.#read(ofMetric, state)
 

@@ -39,9 +39,10 @@ export function combinedOutcome(ofEngines: Outcome, ofSelectors: readonly Outcom
     }
   }
 
-  const areAllEmpty = ofSelectors.length > 0 && ofSelectors.every(({ series }) => series === 0)
-  const doubt = areAllEmpty
-    ? 'Neither server stores its series at present.'
+  // A counter of errors may appear only with the first error, and then under another name on each server
+  const lacksMetric = ofSelectors.some(({ series }) => series === 0)
+  const doubt = lacksMetric
+    ? 'It reads a metric that neither server stores at present.'
     : ofSelectors.find(({ verdict }) => verdict === 'unknown')?.detail
   if (doubt === undefined || ofEngines.verdict !== 'equal') return ofEngines
   return { ...ofEngines, verdict: 'unknown', detail: `The engines agree. ${doubt}` }

@@ -66,7 +66,8 @@ const same = (series) => ({ verdict: 'equal', series })
 
 it.each([
   { name: 'no selector', selectors: [], verdict: 'equal' },
-  { name: 'one empty selector of two', selectors: [same(0), same(3)], verdict: 'equal' },
+  { name: 'one empty selector of two', selectors: [same(0), same(3)], verdict: 'unknown' },
+  { name: 'two selectors with series', selectors: [same(1), same(3)], verdict: 'equal' },
   { name: 'only samples from before the trial', selectors: [same(0)], verdict: 'unknown' },
   { name: 'a selector that waits', selectors: [same(3), waiting], verdict: 'unknown' },
   { name: 'a selector that differs', selectors: [waiting, { verdict: 'different' }], verdict: 'different' },
