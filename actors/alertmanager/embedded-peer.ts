@@ -58,6 +58,8 @@ export class EmbeddedPeer implements Peer {
   #notBeforeMs: number
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
   #reconnectedMs = -Infinity
+  /** The nodes that were already unreachable before a short stall. A survivor must not wait for a dead machine after each one. */
+  #unawaited: readonly string[] = []
   #resumedMs: number
   /** On the monotonic clock. */
   #confirmingUntilMs = Infinity
@@ -115,7 +117,8 @@ export class EmbeddedPeer implements Peer {
     const { clock } = this.#deps
     const [alerts, hive, nowMs] = [this.#alerts!, this.#hive, clock.monotonicMs()]
     const hasStalled = this.#hasStalled()
-    if (this.#hasStalled(freezeMs)) {
+    const wasFrozen = this.#hasStalled(freezeMs)
+    if (wasFrozen) {
       this.#resumedMs = clock.nowMs()
       this.#confirmingUntilMs = nowMs + confirmationMsMax
     }
@@ -130,13 +133,15 @@ export class EmbeddedPeer implements Peer {
       this.#settling = Promise.withResolvers()
       this.#settlingSinceMs = nowMs
       this.#reconnectedMs = this.#polledMs
+      this.#unawaited = hive?.isMember === true && !wasFrozen ? hive.addresses('down') : []
       hive?.reconnect()
     }
     // A node that is restored waits for the state of the others like one that starts
     if (hive?.isMember === false) this.#settlingSinceMs = nowMs
     hive?.poll()
     this.#reportAbsent(hive?.addresses('absent') ?? [])
-    const hasState = hive === null || (hive.isMember && (this.hasAllNodes || nowMs - this.#settlingSinceMs >= settleMsMax))
+    const isAwaiting = hive?.addresses('down').some((address) => !this.#unawaited.includes(address)) === true
+    const hasState = hive === null || (hive.isMember && (!isAwaiting || nowMs - this.#settlingSinceMs >= settleMsMax))
     if (!hasState || nowMs < this.#notBeforeMs) return
     this.#settling?.resolve()
     this.#settling = null

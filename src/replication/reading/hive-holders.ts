@@ -75,6 +75,8 @@ export class HiveHolders implements SeriesHolders {
   readonly #choice: ReplicaChoice
   /** Only leaders are read for a while after a follower has failed, because followers keep failing while NATS does not respond. */
   #leadersOnlyUntilMs = -Infinity
+  /** Whether a first attempt has failed since this node began to spool. Some logs are then slow or lost, although others work. */
+  #hasFailedWhileSpooling = false
   #pingedMs = -Infinity
   #probedMs = -Infinity
   #probing: Promise<void> = Promise.resolve()
@@ -175,8 +177,7 @@ export class HiveHolders implements SeriesHolders {
       open = open.filter((shard) => !lost.includes(shard))
     }
     if (this.#own.quietMs > partitionedMs && !this.#isWithoutLogs) await this.#probe()
-    // A first attempt would only wait for NATS, or could read a replica that lacks spooled records without noticing it
-    const needsView = this.#isWithoutLogs || (gaps !== undefined && this.#poller.mayLackSpooled && (await this.#poller.lacksSpooled()))
+    const needsView = this.#isWithoutLogs || (gaps !== undefined && (await this.#needsView()))
     let view: HiveView | null = null
     let hasRetried = false
     const read = new Set<ShardId>()
@@ -190,6 +191,7 @@ export class HiveHolders implements SeriesHolders {
       if (gaps !== undefined) open = open.filter((shard) => !this.#isOwed(shard, gaps))
       if (!hasRetried && failures.size > 0 && open.some(hasFailed)) {
         hasRetried = true
+        this.#hasFailedWhileSpooling = this.#own.isSpooling
         if (!this.#membership.isPartitioned) await this.#clock.sleep(againMs)
         view = await this.#prepareLastAttempt(open, failures, gaps)
       } else if (view === null && needsView) view = await this.#prepareLastAttempt(open, failures, gaps)
@@ -374,10 +376,16 @@ export class HiveHolders implements SeriesHolders {
 
   /** Polls the nodes for a last attempt, in which only those count as failed that are known to be gone. */
   async #prepareLastAttempt(shards: readonly ShardId[], failures: Map<NodeId, string>, gaps: Gaps | undefined): Promise<HiveView> {
-    const view = await this.#poller.poll(shards, { acceptsStuck: gaps !== undefined && this.#isWithoutLogs })
+    const view = await this.#poller.poll(shards, { acceptsGaps: gaps !== undefined, isWithoutLogs: this.#isWithoutLogs })
     failures.clear()
     for (const { number, name } of this.#membership.table.nodes) if (this.#poller.isGone(number)) failures.set(number, `${name} is down`)
     return view
+  }
+
+  /** Whether a first attempt would only wait for NATS again, or could read a replica that lacks spooled records without noticing it. */
+  async #needsView(): Promise<boolean> {
+    this.#hasFailedWhileSpooling &&= this.#own.isSpooling
+    return this.#hasFailedWhileSpooling || (this.#poller.mayLackSpooled && (await this.#poller.lacksSpooled()))
   }
 
   get #isWithoutLogs(): boolean {
@@ -425,7 +433,8 @@ export class HiveHolders implements SeriesHolders {
       if (accepted.length > 0) share.accepted = [...(share.accepted ?? []), ...accepted]
       share.shards.push(shard)
       if (node !== best) share.isOptional = true
-      if (this.#isLeader(shard, node)) continue
+      // The poll has just asked NATS for the end of the log, and the gaps say what follows if it has not responded
+      if (this.#isLeader(shard, node) || view?.acceptsGaps === true) continue
       if (isIndexed) share.index = index
       else share.isLookedUp = true
     }

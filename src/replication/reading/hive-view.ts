@@ -20,15 +20,19 @@ export type PollResult = Readonly<{
   unreached: readonly NodeId[]
   /** Whether others do the work of all unreached members. */
   isTakenOver: boolean
-  /** Whether a replica that cannot catch up is read as it is. */
-  acceptsStuck: boolean
+  /** Whether the caller takes a result that may lack samples. */
+  acceptsGaps: boolean
+  /** Whether this node has been unable to use NATS for some seconds. */
+  isWithoutLogs: boolean
 }>
 
 export class HiveView {
+  readonly acceptsGaps: boolean
   readonly #poll: PollResult
   readonly #positions: ReadonlyMap<ShardId, number>
 
   constructor(poll: PollResult) {
+    this.acceptsGaps = poll.acceptsGaps
     this.#poll = poll
     this.#positions = new Map(Array.from(poll.shards.keys(), (shard, i) => [shard, i]))
   }
@@ -46,11 +50,12 @@ export class HiveView {
   }
 
   /**
-   * The last offset of a node's replica if that is before `endOf`, and no node can read the log. Waiting for the replica would be in vain.
-   * This happens when a machine dies with the shard's leader and NATS, just after an ack.
+   * The last offset of a node's replica if that is before `endOf`, and the replica cannot catch up now. It is then read as it is.
+   * This happens when a machine dies with the shard's leader and NATS just after an ack, and until a replica follows a new log.
    */
   stuckAt(shard: ShardId, node: NodeId): Offset | undefined {
-    if (!this.#poll.acceptsStuck || this.#nodesWith('isSure', shard).length > 0) return undefined
+    const isLogDown = this.#poll.isWithoutLogs && this.#nodesWith('isSure', shard).length === 0
+    if (!this.acceptsGaps || !(isLogDown || this.#nodesWith('isLost', shard).includes(node))) return undefined
     const offset = this.#poll.views.get(node)?.places[this.#positions.get(shard)!]?.offset ?? Infinity
     return offset < this.endOf(shard) ? offset : undefined
   }

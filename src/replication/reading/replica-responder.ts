@@ -38,6 +38,8 @@ export interface OwnReplicas {
   readonly quietMs: number
   /** Whether all appends have failed for some seconds. */
   readonly areLogsDown: boolean
+  /** Whether some records wait for NATS. */
+  readonly isSpooling: boolean
   /** See Spool. */
   readonly hasBacklog: boolean
   /** Requests the end of a log to check whether NATS responds. Never rejects. */
@@ -85,6 +87,10 @@ export class ReplicaResponder implements OwnReplicas {
 
   get areLogsDown(): boolean {
     return this.#deps.hiveLog.status.isDown
+  }
+
+  get isSpooling(): boolean {
+    return !this.#deps.hiveLog.spool.isEmpty
   }
 
   get hasBacklog(): boolean {

@@ -67,7 +67,7 @@ export class ViewPoller {
   }
 
   /** Also adopts the newest table, because this node may have missed changes. */
-  async poll(shards: readonly ShardId[], { acceptsStuck = false } = {}): Promise<HiveView> {
+  async poll(shards: readonly ShardId[], { acceptsGaps = false, isWithoutLogs = false } = {}): Promise<HiveView> {
     const { membership } = this.#deps
     const members = (): NodeId[] => currentNodes(membership.table).map(({ number }) => number)
     const polled = members()
@@ -86,7 +86,8 @@ export class ViewPoller {
       views,
       lacksSpooled,
       unreached,
-      acceptsStuck,
+      acceptsGaps,
+      isWithoutLogs,
       isTakenOver: unreached.every((node) => membership.isTakenOver(node)),
     })
   }

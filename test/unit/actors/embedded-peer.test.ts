@@ -58,10 +58,26 @@ it('waits 15 seconds for an unreachable node, after the start and after one stal
   peer.rulesStarted(5_000)
   expect([peer.status(), await waitMs(), peer.status(), peer.missing()]).toEqual(['settling', 15_000, 'ready', ['n2']])
   expect(alerts.renew).toHaveBeenCalledTimes(31)
+  start(world, 1)
   for (const expected of [15_000, 0, 15_000]) {
+    world.unreachable.clear()
+    await world.clock.advance(2_000)
+    world.unreachable.add(2)
     suspend(world.clock, 5_000)
     expect(await waitMs()).toBe(expected)
   }
+})
+
+it.each([
+  { stallMs: 5_000, expectedMs: 0 },
+  { stallMs: 61_000, expectedMs: 15_000 },
+])('waits $expectedMs ms for a node that was unreachable before a stall of $stallMs ms', async ({ stallMs, expectedMs }) => {
+  const world = memoryHive(2)
+  world.unreachable.add(2)
+  const { waitMs } = start(world, 0)
+  await waitMs()
+  suspend(world.clock, stallMs)
+  expect(await waitMs()).toBe(expectedMs)
 })
 
 it('fetches the state of the others after a stall', async () => {

@@ -95,7 +95,7 @@ function hive({
     const found = await answer
     return Array.isArray(found) ? found.map(String).sort().join(', ') : found
   }
-  return { query, asked, world, clock }
+  return { query, asked, world, clock, own }
 }
 
 const gapsOf = (options) => new Gaps({ startMs: nowMs - 3_600_000, ...options })
@@ -207,7 +207,7 @@ it('says since when a part of the hive that is partitioned may lack samples', as
   expect(gaps.warnings()).toEqual([
     expect.stringContaining(`samples written since ${new Date(nowMs - 60_000).toISOString()} may be missing`),
   ])
-  expect(asked).toEqual(['2:0,1?!', '1:2?!'])
+  expect(asked).toEqual(['2:0,1!', '1:2!'])
 })
 
 const everywhere = [{ ready: [2, 3, 1], learning: [] }]
@@ -228,4 +228,17 @@ it.each([
 it('does not read a replica that is behind for a caller that accepts no gaps', async () => {
   const { query } = hive({ rows: everywhere, cutOff: [1], dead: [2, 3], behind: [1] })
   expect(await query()).toMatchObject({ code: 'UNAVAILABLE' })
+})
+
+it('reads a replica that has yet to follow a new log, and skips first attempts while it spools', async () => {
+  const { query, asked, own } = hive({ rows: [{ ready: [1, 2], learning: [] }], logLost: [0], behind: [1, 2] })
+  const requestsOfRule = async () => {
+    expect(await query(gapsOf({ isOfRule: true }))).toBe('0 of 1')
+    return asked.splice(0)
+  }
+  own.isSpooling = true
+  expect(await requestsOfRule()).toEqual(['1:0', '2:0?', '1:0!'])
+  expect(await requestsOfRule()).toEqual(['1:0!'])
+  own.isSpooling = false
+  expect(await requestsOfRule()).toEqual(['1:0', '2:0?', '1:0!'])
 })
