@@ -165,13 +165,22 @@ export class WorkAssigner {
     const candidates = this.#candidates.map((number) => ({
       number,
       inventory: this.#inventories.of(number),
-      failingJobs: number === this.#node.number ? this.known.failingJobs() : (this.#liveness.latestOf(number)?.unseen ?? []),
+      failingJobs: this.#failingJobsOf(number),
     }))
     const { work: slots, nodes, nats } = this.#node.table
     // A hive with external NATS servers may have nodes of releases that would not follow this rule
     const machines = nats === undefined || nodes.every(({ address }) => isLoopbackUrl(address)) ? undefined : nodes
     const assignment = { slots, candidates, usesFullKeys: this.#usesFullKeys, machines }
     this.work.update(assignment, (node) => this.#stoppedMs(node), restart)
+  }
+
+  #failingJobsOf(node: NodeId): readonly string[] {
+    const reported = this.#liveness.latestOf(node)?.unseen ?? []
+    if (node !== this.#node.number) return reported
+
+    // Without heartbeats, no other node would learn that it has to take a job
+    const failing = this.known.failingJobs()
+    return this.#node.isPartitioned ? failing.filter((job) => reported.includes(job)) : failing
   }
 
   /** The wall time from which a node that has just stopped working may have left gaps; Infinity for other nodes. */

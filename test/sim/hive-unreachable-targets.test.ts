@@ -13,11 +13,13 @@ const twelve = (address) => Array.from({ length: 12 }, (_, i) => address(i))
 const apps = twelve((i) => `app${i}:9100`)
 const handedOver = [expect.stringContaining('node a cannot reach targets')]
 
-/** @param nearby targets of the same job that every node always reaches. */
-async function hiveOf(names, nearby = []) {
-  const targets = [...apps, ...nearby]
-  const job = { job_name: 'app', scrape_interval: '15s', static_configs: [{ targets }] }
-  const configuration = configurationOf({ '/prometheus.yml': JSON.stringify({ scrape_configs: [job] }) })
+const jobOf = (name, targets) => ({ job_name: name, scrape_interval: '15s', static_configs: [{ targets }] })
+
+/** Every node always reaches the targets in `nearby`, which have the job of the apps, and those in `ofOtherJob`. */
+async function hiveOf(names, nearby = [], ofOtherJob = []) {
+  const targets = [...apps, ...nearby, ...ofOtherJob]
+  const jobs = [jobOf('app', [...apps, ...nearby]), jobOf('other', ofOtherJob)]
+  const configuration = configurationOf({ '/prometheus.yml': JSON.stringify({ scrape_configs: jobs }) })
   const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 7_200_000, configuration })
   onTestFinished(() => world.end())
   calm(world)
@@ -119,4 +121,22 @@ it('a node tries its targets again when no other has reached them for five minut
   expect(warnings()).toEqual(handedOver)
   await wait(60)
   expect(warnings()).toEqual([])
+})
+
+it.each([
+  { name: 'is up', isNatsDown: false },
+  { name: 'is down', isNatsDown: true },
+])('a job that fails after a handover is still scraped while NATS $name', async ({ isNatsDown }) => {
+  const others = twelve((i) => `b:${9100 + i}`)
+  const { world, wait, cut, down, downCount, warnings } = await hiveOf('ab', [], others)
+  cut(true)
+  await wait(60)
+  expect(warnings()).toEqual(handedOver)
+
+  world.nats.setDown(isNatsDown)
+  for (const target of others) down.add(target)
+  await wait(60)
+  down.clear()
+  await wait(30)
+  expect(await downCount()).toBe(0)
 })
