@@ -2,6 +2,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
 import { Peers } from '../../src/replication/peers/peers.ts'
+import { HiveLog } from '../../src/replication/writing/hive-log.ts'
 import { notifiedWithin, started } from '../support/paging/cases.ts'
 import { heartbeatRepeatMs, heartbeatRule, instantQuery } from '../support/paging/site.ts'
 
@@ -97,6 +98,51 @@ describe.each([
     expect(await site.pagesWithin(120)).toEqual([])
     await expectPaging('h3')
   })
+})
+
+it.each([
+  { name: 'has caught up', lastOffset: () => Infinity },
+  { name: 'is replaying the log', lastOffset: (endAtStart) => endAtStart - 3 },
+  { name: 'lacks the announcements of its own series', lastOffset: (endAtStart) => endAtStart },
+])('pages if the other machine dies when the restarted replica $name', async ({ lastOffset }) => {
+  const { site, expectPaging } = await pagingHive(['a', 'b'], { shards: 1 })
+  site.kill(['b'])
+  expect(await site.pagesWithin(30)).toEqual([])
+
+  // The delivery of later records is delayed
+  const delayed = []
+  const { follow } = HiveLog.prototype
+  const lagging = vi.spyOn(HiveLog.prototype, 'follow').mockImplementationOnce(function (shard, from, handler, failed) {
+    const last = lastOffset(this.end(shard))
+    let cancel
+    const take = (record) => {
+      handler(record)
+      if (record.offset !== last) return
+      cancel()
+      delayed.push(() => (cancel = follow.call(this, shard, last + 1, handler, failed)))
+    }
+    cancel = follow.call(this, shard, from, take, failed)
+    return () => {
+      delayed.length = 0
+      cancel()
+    }
+  })
+  onTestFinished(() => lagging.mockRestore())
+  site.start(['b'])
+  expect(await site.pagesWithin(30)).toEqual([])
+
+  powerOff(site, ['a'])
+  site.world.nats.setDown(true)
+  expect(await site.pagesWithin(45)).toEqual([])
+  const { value, warnings } = await queryAt(site, 'b', 'count(timestamp(up) > time() - 20)')
+  expect({ value, warnings }).toEqual({ value: hostNames.length, warnings: [expect.stringContaining('partial response')] })
+  await expectPaging('h1')
+
+  site.world.nats.setDown(false)
+  for (const resume of delayed) resume()
+  powerOn(site, ['a'])
+  expect(await site.pagesWithin(45)).toEqual([])
+  await expectPaging('h2')
 })
 
 it('resolves nothing on a minority that lacks a shard', async () => {

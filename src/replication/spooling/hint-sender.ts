@@ -7,15 +7,18 @@
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
-import { operations } from '../../storage/shared/operations.ts'
+import { operations, type HintedRecord, type RecordId } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
+import type { HiveLog } from '../writing/hive-log.ts'
+import { skippedBefore } from '../writing/shard-writer.ts'
 import { backlogRecordsMin, type Spool } from './spool.ts'
 import { pollEveryMs, replyMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
 export type HintSenderDependencies = Readonly<{
   spool: Pick<Spool, 'isSettled' | 'unapplied' | 'unappliedRange'>
+  hiveLog: Pick<HiveLog, 'writer'>
   workers: Pick<StorageWorkers, 'requestOwner'>
   peers: Readonly<{ request: SendToPeer }>
   membership: Membership
@@ -152,9 +155,13 @@ export class HintSender {
         lasts.set(shard, last)
       }
       for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
-        records.push({ shard, record })
+        const unsent = skippedBefore(record, lasts.get(shard))
+        const announcements = unsent === null ? [] : await this.#missingAnnouncements(node, { shard, ...unsent }, record)
+        for (const hint of [...announcements, record]) {
+          records.push({ shard, record: hint })
+          bytes += hint.bytes.length
+        }
         lasts.set(shard, { shard, offset, publisher: record.publisher, sequence: record.sequence })
-        bytes += record.bytes.length
         if (bytes > requestBytesMax) break
       }
       if (bytes > requestBytesMax) break
@@ -166,6 +173,15 @@ export class HintSender {
     const rewound = lacking.filter((shard) => delivered.delete(shard))
     for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)
     return rewound.length > 0 || bytes > requestBytesMax
+  }
+
+  /**
+   * A replica that was behind when NATS failed may not know the series of a record, and would drop their samples for the whole outage.
+   * @param previous the preceding record, which went through the log.
+   */
+  async #missingAnnouncements(node: NodeId, previous: SpooledId, record: RecordId): Promise<HintedRecord[]> {
+    const lacking = await this.#request(node, { kind: 'early', records: [], after: [previous] })
+    return lacking.length === 0 ? [] : this.#deps.hiveLog.writer(previous.shard).announcementsFor(record)
   }
 
   /** Finds by bisection a record near the end of those that a node has. Sending days of records again would hold up its rules. */

@@ -55,6 +55,15 @@ export type ShardWriterDependencies = Readonly<{
   alias: () => number | null
 }>
 
+/** The record that a publisher wrote before `record`; null if there is none, or if it is not later than `known`. */
+export function skippedBefore(record: RecordId, known: RecordId | undefined): RecordId | null {
+  const { publisher } = record
+  // See `append` for the odd numbers
+  const sequence = 2 * (Math.floor(record.sequence / 2) - 1)
+  const knownSequence = known?.publisher === publisher ? known.sequence : 0
+  return sequence > knownSequence ? { publisher, sequence } : null
+}
+
 export class ShardWriter {
   readonly #shard: ShardId
   readonly #deps: ShardWriterDependencies
@@ -212,7 +221,7 @@ export class ShardWriter {
     for await (const record of this.#deps.spool.unapplied(this.#shard, 0)) records.push(record)
     for (const { record } of this.#unacked.all) records.push(record)
     return records.flatMap((record, i) =>
-      record.publisher === records[i - 1]?.publisher ? [record] : [...this.#announcementsFor(record), record],
+      record.publisher === records[i - 1]?.publisher ? [record] : [...this.announcementsFor(record), record],
     )
   }
 
@@ -272,7 +281,7 @@ export class ShardWriter {
   /** Announces the series that were open before a record. Returns the failed outcome, or null to proceed. */
   async #announce(id: RecordId, publisher: number): Promise<AppendOutcome | null> {
     const generation = this.#generation
-    for (const { sequence, bytes } of this.#announcementsFor(id)) {
+    for (const { sequence, bytes } of this.announcementsFor(id)) {
       const outcome = await this.#deps.log.append(this.#shard, bytes, { publisher, sequence })
       if (outcome.kind !== 'ok') return outcome
     }
@@ -282,7 +291,8 @@ export class ShardWriter {
     return null
   }
 
-  #announcementsFor({ publisher, sequence }: RecordId): HintedRecord[] {
+  /** Records that announce the series that were open before a record. */
+  announcementsFor({ publisher, sequence }: RecordId): HintedRecord[] {
     const { log, series, clock, announcer } = this.#deps
     const own = publisher === announcer()?.publisher ? announcer() : null
     const open = own?.openSeries(this.#shard) ?? series.earlier(this.#shard, publisher)

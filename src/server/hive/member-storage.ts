@@ -229,6 +229,13 @@ export class MemberStorage implements HivePart {
     return this.#parts !== null && !this.#acks.acknowledges(shard)
   }
 
+  isLogDown(shard: ShardId): Promise<boolean> {
+    return this.#logStatus.refresh(shard).then(
+      () => false,
+      () => true,
+    )
+  }
+
   isInUse(shard: ShardId, log: Offset): boolean {
     return this.isListed(shard) && logOf(this.#deps.membership.table.rows[shard]!) === log
   }

@@ -12,6 +12,8 @@ export type HeldShard = {
   state: Readonly<{ kind: 'opening' | 'open' | 'joining' }>
   /** Offset of the last applied record. */
   applied: number
+  /** Offset of the last record that following the log has delivered. */
+  followedTo: number
   /** The records from this offset to `applied` are known to have had all their entries stored in order. */
   storedFrom: number
   /** First offset of the log that the shard follows; null until the shard is open. */
@@ -32,6 +34,7 @@ export function newShard(shard: number, shardsTotal: number): HeldShard {
   return {
     state: { kind: 'opening' },
     applied: 0,
+    followedTo: 0,
     storedFrom: Infinity,
     log: null,
     modulus,

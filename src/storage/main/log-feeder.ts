@@ -1,5 +1,6 @@
 // Feeds the log of each shard to the storage worker that owns the shard: replays it after the shard's snapshot, and then follows it. The
 // feeder decides where a shard continues if its log is damaged, lost or replaced, and pauses at a record that splits the shard.
+import { every } from '../../ports/clock.ts'
 import type { RunningWorker } from '../../ports/compute.ts'
 import type { Log, LogRecord } from '../../../cluster/ports.ts'
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
@@ -26,6 +27,9 @@ interface ShardOwners {
   drop(shard: number): Promise<void>
   requestOwner<Q, A>(shard: number, operation: Operation<Q, A>, request: Q): Promise<A>
 }
+
+/** A replay that gets no record for this long checks whether NATS still responds. */
+const stalledMs = 3_000
 
 export class LogFeeder {
   /** The highest publisher epoch of the records so far. */
@@ -59,8 +63,11 @@ export class LogFeeder {
     if (owner.shards.has(shard) && !this.#isStopping()) send(owner, { kind: 'trimmed', shard, first: log.first(shard) })
   }
 
-  /** Resolves when a shard has applied all records that its log contained when it was opened. */
-  async catchUp(owner: FedWorker, shard: number, opened: Promise<void>): Promise<void> {
+  /**
+   * Resolves when a shard has applied all records that its log contained when it was opened.
+   * @param endsWithoutLog also resolves if NATS fails meanwhile, because a node must not wait for NATS to start scraping and paging.
+   */
+  async catchUp(owner: FedWorker, shard: number, opened: Promise<void>, { endsWithoutLog = false } = {}): Promise<void> {
     const { worker } = owner
     const held = owner.shards.get(shard)
     const isHere = (): boolean => owner.worker === worker && owner.shards.get(shard) === held
@@ -85,8 +92,37 @@ export class LogFeeder {
     const replayed = Promise.withResolvers<void>()
     if (applied < end) held.replay = { end, done: replayed.resolve }
     this.#follow(owner, log, shard, applied + 1)
-    if (applied < end) await replayed.promise
+    if (applied < end) {
+      const stopWatching = endsWithoutLog ? this.#watchReplay(owner, log, held, shard) : null
+      await replayed.promise
+      stopWatching?.()
+    }
     if (isHere()) send(owner, { kind: 'caughtUp', shard })
+  }
+
+  /** In a hive: if NATS fails during a replay, finishes it from the local disk. Returns a function that stops watching. */
+  #watchReplay(owner: FedWorker, log: ReadableLog, held: HeldShard, shard: number): (() => void) | null {
+    const { others, clock, logger } = this.#options
+    const { replay, state } = held
+    if (others === undefined || replay === null) return null
+
+    const isOver = (): boolean => held.state !== state || this.#isStopping()
+    const isWaitingAt = (offset: number): boolean =>
+      held.replay === replay && held.cancelFollow !== null && held.followedTo === offset && offset < replay.end
+
+    let checkedTo = held.followedTo
+    const check = async (): Promise<void> => {
+      const offset = checkedTo
+      checkedTo = held.followedTo
+      if (!isWaitingAt(offset) || !(await others.isLogDown(shard)) || !isWaitingAt(offset)) return
+
+      logger.warn({ shard, offset, end: replay.end }, 'NATS has failed during the replay of a shard: this node starts with what it has')
+      unfollow(held)
+      const last = await this.#recall(owner, held, shard, offset, isOver)
+      if (!isOver()) this.#follow(owner, log, shard, last + 1)
+      replay.done()
+    }
+    return every(clock, stalledMs, () => void check())
   }
 
   /** Follows the log again for a shard that has all records that it was sent. */
@@ -150,11 +186,13 @@ export class LogFeeder {
     const { worker, outbox } = owner
     const held = owner.shards.get(shard)!
     let last = from - 1
+    held.followedTo = last
     const cancel = log.follow(
       shard,
       from,
       (record) => {
         last = record.offset
+        held.followedTo = last
         if (!this.#splitsAt(held, record)) return this.#forward(owner, shard, record)
         unfollow(held)
         void this.#split(owner, held, shard, record).then((isOpen) => isOpen && this.#follow(owner, log, shard, last + 1))

@@ -20,6 +20,8 @@ export interface OtherReplicas {
    * node has it, in which case the gap is skipped.
    */
   isCopiedAnew(shard: ShardId): boolean
+  /** Whether NATS fails to respond for a shard's log. Never rejects. */
+  isLogDown(shard: ShardId): Promise<boolean>
   /** Whether the log that begins at this offset is the one that the hive writes to now. */
   isInUse(shard: ShardId, log: Offset): boolean
   /**

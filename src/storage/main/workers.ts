@@ -147,7 +147,7 @@ export class StorageWorkers {
 
   async #catchUp(running: Running, opened: ReadonlyMap<number, Promise<void>>): Promise<void> {
     const { worker } = running
-    await Promise.all(Array.from(opened, ([shard, isOpen]) => this.#feeder.catchUp(running, shard, isOpen)))
+    await Promise.all(Array.from(opened, ([shard, isOpen]) => this.#feeder.catchUp(running, shard, isOpen, { endsWithoutLog: true })))
     if (running.worker === worker) running.restart = null
   }
 
