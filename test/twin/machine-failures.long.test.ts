@@ -6,7 +6,7 @@ import { withSeparateNats } from '../support/machines/deployment.ts'
 import * as events from '../support/machines/events.ts'
 import { selected, sitesMissing, Table, type Shape } from '../support/machines/table.ts'
 
-const missing = isLong ? sitesMissing() || whyNoSlowDisk() : 'skipped unless LONG=1: it takes 20 minutes'
+const missing = isLong ? sitesMissing() || whyNoSlowDisk() : 'skipped unless LONG=1: eight hives beside real pairs'
 
 // One shard has the replicas that the manual recommends, and 16 shards have the default
 const hives = [

@@ -1,6 +1,6 @@
 // A hive and a real pair of Prometheus and Alertmanager with the same targets and rules, each with its own pager.
 // The pair runs on the first two machines of the hive, so that it suffers the same faults.
-import { appendFileSync, writeFileSync } from 'node:fs'
+import { createWriteStream, writeFileSync, type WriteStream } from 'node:fs'
 import { join } from 'node:path'
 import { node, root } from '../server.ts'
 import { installPair, ports, type Deployment } from './deployment.ts'
@@ -24,10 +24,13 @@ export class Site {
   }
   targetsAddress = ''
   sender: Sender | null = null
+  /** A synchronous write to a busy disk would hold up the targets and pagers, which run in this process. */
+  readonly #timeline: WriteStream
 
   private constructor(lan: Lan, deployment: Deployment) {
     this.lan = lan
     this.deployment = deployment
+    this.#timeline = createWriteStream(join(lan.directory, 'timeline.log'))
   }
 
   static async open(options: SiteOptions): Promise<Site> {
@@ -68,11 +71,12 @@ export class Site {
 
   /** Adds a line to `timeline.log`, which is kept with the logs of the programs. */
   note(text: string): void {
-    appendFileSync(join(this.lan.directory, 'timeline.log'), `${new Date().toISOString()} ${text}\n`)
+    if (this.#timeline.writable) this.#timeline.write(`${new Date().toISOString()} ${text}\n`)
   }
 
   async close({ keepsLogs = false } = {}): Promise<void> {
     this.sender?.close()
+    await new Promise((resolve) => this.#timeline.end(resolve))
     await this.lan.close({ keepsLogs })
   }
 
