@@ -52,11 +52,15 @@ function requestOf(firstSeries, firstStep, startMs) {
 
 async function writeSteps({ url }, firstStep, startMs) {
   const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
-  for (let first = 0; first < seriesCount; first += seriesPerRequest) {
-    const body = requestOf(first, firstStep, startMs)
-    const response = await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body })
+  const requests = Array.from({ length: seriesCount / seriesPerRequest }, async (_, i) => {
+    const response = await fetch(`${url}/api/v1/write`, {
+      method: 'POST',
+      headers,
+      body: requestOf(i * seriesPerRequest, firstStep, startMs),
+    })
     expect(response.status, await response.text()).toBe(204)
-  }
+  })
+  await Promise.all(requests)
 }
 
 /** A target whose outages never end, and the pager. */

@@ -26,6 +26,9 @@ export type PollResult = Readonly<{
   isWithoutLogs: boolean
 }>
 
+/** A replica that lacks more records of its log would keep a query waiting. */
+const farBehindRecords = 200
+
 export class HiveView {
   readonly acceptsGaps: boolean
   readonly #poll: PollResult
@@ -56,7 +59,7 @@ export class HiveView {
   stuckAt(shard: ShardId, node: NodeId): Offset | undefined {
     const isLogDown = this.#poll.isWithoutLogs && this.#nodesWith('isSure', shard).length === 0
     if (!this.acceptsGaps || !(isLogDown || this.#nodesWith('isLost', shard).includes(node))) return undefined
-    const offset = this.#poll.views.get(node)?.places[this.#positions.get(shard)!]?.offset ?? Infinity
+    const offset = this.#offsetOf(shard, node)
     return offset < this.endOf(shard) ? offset : undefined
   }
 
@@ -66,6 +69,7 @@ export class HiveView {
     const sure = this.#nodesWith('isSure', shard)
     const preferences: ((node: NodeId) => boolean)[] = [
       (node) => views.has(node),
+      (node) => !this.#isFarBehind(shard, node),
       (node) => !this.#lacksSpooled(shard, node),
       (node) => this.stuckAt(shard, node) === undefined,
       (node) => views.get(node)?.isCutOff !== true,
@@ -76,7 +80,7 @@ export class HiveView {
 
   /** Notes what a shard may lack that was read from a node. */
   noteGaps(gaps: Gaps, shard: ShardId, node: NodeId): void {
-    if (this.#lacksSpooled(shard, node)) gaps.lacksSpooled(shard)
+    if (this.#lacksSpooled(shard, node) && !(gaps.isOfRule && this.#isBacklogUnreadable(shard))) gaps.lacksSpooled(shard)
     if (gaps.isOfRule && this.#poll.isTakenOver) return
 
     // Another replica may have more records of a lost log, even a replica that the table no longer lists
@@ -84,6 +88,24 @@ export class HiveView {
     if (this.#nodesWith('isSure', shard).length > 0) return
     if (this.#isForgotten(shard)) gaps.lacksNewest(shard)
     else if (this.#isOutdated(shard) || this.stuckAt(shard, node) !== undefined) gaps.lacksSince(shard, this.#completeMs(shard, node))
+  }
+
+  /**
+   * Whether the log works, and no current replica has all spooled records. A node then returns from a long partition, and the rules that
+   * have run without it must not stop for its backlog.
+   */
+  #isBacklogUnreadable(shard: ShardId): boolean {
+    const lacks = (node: NodeId): boolean => this.#lacksSpooled(shard, node) || this.#isFarBehind(shard, node)
+    return this.#nodesWith('isSure', shard).length > 0 && this.#poll.shards.get(shard)!.ready.every(lacks)
+  }
+
+  #isFarBehind(shard: ShardId, node: NodeId): boolean {
+    return this.endOf(shard) - this.#offsetOf(shard, node) > farBehindRecords
+  }
+
+  /** Infinity if the node has not reported the position of its replica. */
+  #offsetOf(shard: ShardId, node: NodeId): Offset {
+    return this.#poll.views.get(node)?.places[this.#positions.get(shard)!]?.offset ?? Infinity
   }
 
   #lacksSpooled(shard: ShardId, node: NodeId): boolean {
