@@ -1,11 +1,12 @@
 // A storage that has missed a deletion loses only restored samples, and one that has all samples of its bucket does without the bucket.
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
+import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'
 import { uploadDirectory } from '../../src/cli/tool/bucket-upload.ts'
 import { equals } from '../../src/model/matcher.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { newStore, Scraped } from '../support/buckets/scraped.ts'
-import { deleteSeries, restore } from '../support/buckets/servers.ts'
+import { deleteSeries, reloadLabels, restore } from '../support/buckets/servers.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const restoredDisk = async (server) => restore(simulatedDisk(seededRng(3)), await server.system.snapshot())
@@ -86,4 +87,27 @@ it.each([
   const outcome = await server.ruleCount('a').catch(({ message }) => [message])
   if (localSamples === 2) expect(outcome).toEqual([2])
   else expect(outcome.join()).toContain('partial response')
+})
+
+it('a restored hive repeats its own deletion, but not that of the server that had its labels before', async () => {
+  const former = await Scraped.server(newStore())
+  await former.scrape(1)
+  await former.delete('a')
+  await former.system.stop()
+
+  const server = await Scraped.server(former.store.sharedWith({ cluster: 'new' }))
+  await server.scrape(1.5)
+  const disk = await restoredDisk(server)
+  const backedUp = server.written
+
+  await server.runTool(releaseLabels, { label: former.store.labels })
+  await reloadLabels(server.system, former.store.labels)
+  await server.scrape(1)
+  await server.delete('b')
+  await server.run(server.store.deleteInRestoredBlocks({ disk, clock: server.system.world.clock }))
+
+  // Without the bucket, the start deletes nothing more
+  server.system.hasBucket = false
+  await server.system.rollBack(disk)
+  expect({ a: await server.localCount('a'), b: await server.localCount('b') }).toEqual({ a: backedUp, b: 0 })
 })

@@ -2,7 +2,7 @@
 import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
-import { lastLabelsOf } from './claims.ts'
+import { holdersOf, lastLabelsOf } from './claims.ts'
 import type { Origin } from './identity-file.ts'
 import { lineageOf, type Lineage, type SharedPast } from './lineage.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
@@ -23,6 +23,13 @@ export function deletionsOfOrigin({ labels, id }: Origin, own: Labels, catalog: 
   const { presentOf } = lineageOf(catalog, Infinity)
   const last = id ? lastLabelsOf(id, catalog.claims) : labels.length > 0 && presentOf(labels) === presentOf(own) ? labels : undefined
   return last === undefined ? [] : catalog.deletions.filter(({ owner }) => presentOf(owner) === presentOf(last))
+}
+
+/** Leaves out the deletions from before their labels passed to an unrelated storage, because these may be another server's. */
+export function deletionsSinceReuse(deletions: readonly Deletion[], catalog: Catalog): Deletion[] {
+  const { presentOf } = lineageOf(catalog, Infinity)
+  const reusedMsOf = (labels: Labels): number => holdersOf(labels, catalog.claims)[0]?.reusedMs ?? 0
+  return deletions.filter(({ id, owner }) => ulidTimeMs(id) > Math.max(reusedMsOf(owner), reusedMsOf(presentOf(owner))))
 }
 
 /** The deletions that the owners of these pasts had made when their copies first started. */

@@ -8,8 +8,8 @@ import { decodeText } from '../../base/text-file.ts'
 import { restoredKeys } from '../../data-directory/restored-blocks.ts'
 import { ConfiguredBucket } from '../../history/buckets/configured.ts'
 import { isRefusal } from '../../history/buckets/bucket.ts'
-import { CatalogReader, emptyCatalog } from '../../history/catalog.ts'
-import { deletionsOfOrigin } from '../../history/identity/own-deletions.ts'
+import { CatalogReader, emptyCatalog, type Catalog } from '../../history/catalog.ts'
+import { deletionsOfOrigin, deletionsSinceReuse } from '../../history/identity/own-deletions.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -35,7 +35,9 @@ export async function deleteInRestoredBlocks(externalLabels: Labels, settings: S
   const keys = new Set(restoredKeys(disk, dataDirectory, logger))
   if (origin === null || keys.size === 0) return
 
-  const missed = await missedDeletions(origin, externalLabels, settings, deps)
+  const catalog = await readCatalog(settings, deps)
+  const own = deletionsSinceReuse(deletionsOfOrigin(origin, externalLabels, catalog), catalog)
+  const missed = missingFrom(origin.deletions, own)
   if (missed.length === 0) return
 
   const { blocks } = openBlocks(disk, new PageCache(cacheBytes), dataDirectory)
@@ -49,21 +51,25 @@ export async function deleteInRestoredBlocks(externalLabels: Labels, settings: S
 }
 
 /**
- * The deletions that a storage's original has made since they parted; none during an outage of the bucket.
+ * The deletions that a storage's original may have made since they parted; none during an outage of the bucket.
  * Throws if the bucket refuses the credentials, like any first start with it.
  */
 export async function missedDeletions(
   origin: StorageOrigin,
   externalLabels: Labels,
-  { flags }: Settings,
+  settings: Settings,
   deps: Dependencies,
 ): Promise<Deletion[]> {
+  return missingFrom(origin.deletions, deletionsOfOrigin(origin, externalLabels, await readCatalog(settings, deps)))
+}
+
+function readCatalog({ flags }: Settings, deps: Dependencies): Promise<Catalog> {
   const file = flags['objstore.config-file']
   const [environment, userAgent] = [process.env, `Promhive/${buildInfo.version}`]
   const ports = { ...deps, environment, userAgent, http: nodeHttp({ environment, userAgent }), keys: nodeKeys() }
   const readConfig = (): string => (file === '' ? flags['objstore.config'] : decodeText(deps.disk.read(file)))
   const bucket = new ConfiguredBucket(readConfig, file || '--objstore.config', ports)
-  const catalog = await new CatalogReader(bucket, deps.clock)
+  return new CatalogReader(bucket, deps.clock)
     .read()
     .catch((thrown: unknown) => {
       if (isRefusal(thrown)) throw thrown
@@ -74,5 +80,4 @@ export async function missedDeletions(
       return emptyCatalog
     })
     .finally(() => void bucket.close())
-  return missingFrom(origin.deletions, deletionsOfOrigin(origin, externalLabels, catalog))
 }
