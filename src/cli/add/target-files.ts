@@ -162,6 +162,9 @@ function loadServerConfig(file: string, io: ToolIo): LoadResult {
   const ofService = serviceVariables(io)
   const options = { ...io, env: (name: string) => processEnvironment(name) ?? ofService.get(name) }
 
+  const expanded = loadConfig(file, { ...options, expandsEnv: true })
+  if (expanded.config !== null) return expanded
+
   const literal = loadConfig(file, options)
-  return literal.config === null ? loadConfig(file, { ...options, expandsEnv: true }) : literal
+  return literal.config === null ? expanded : literal
 }
