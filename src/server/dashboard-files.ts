@@ -13,6 +13,11 @@ import { decodeUtf16 } from '../base/text-file.ts'
 
 const depthMax = 8
 
+/** Replaces invalid bytes, which `encodingProblem` then reports. */
+export function decodeDashboardFile(bytes: Uint8Array): string {
+  return decodeUtf16(bytes) ?? new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
+}
+
 /** Null if no directory was given. */
 export function dashboardFiles(directory: string): DashboardFiles | null {
   if (directory === '') return null
@@ -21,7 +26,7 @@ export function dashboardFiles(directory: string): DashboardFiles | null {
     list: () => filesBelow(directory, '', 0),
     read: (path) => {
       const bytes = readBelow(directory, path)
-      return bytes === null ? null : (decodeUtf16(bytes) ?? new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes))
+      return bytes === null ? null : decodeDashboardFile(bytes)
     },
     whyReadOnly: (path) => whyReadOnly(directory, path),
   }

@@ -18,25 +18,26 @@ it.each([
   { name: 'providers', content: 'apiVersion: 1\r\nproviders:\r\n  - name: default\r\n', ...skipped },
   { name: 'providers of Grafana 4', content: "- name: default\n  type: 'file'\n", ...skipped },
   { name: 'data sources', content: 'apiVersion: 1\ndatasources: []\n', ...skipped },
-  { name: 'other YAML', file: 'a.yml', content: 'groups: []', printed: 'FAILED', titles: [], problem: /there is none/ },
+  { name: 'other YAML', file: 'a.yml', content: 'groups: []', printed: 'FAILED', titles: [], problem: /there is none/, codes: [1, 1] },
   {
     name: 'Windows-1252',
     file: 'a.json',
     content: Buffer.from(dashboard, 'latin1'),
-    printed: 'a.json:2:15: invalid UTF-8 (byte 0xf6): save the file as UTF-8',
+    printed: 'WARNING: line 2 has characters that are shown as \uFFFD: save the file as UTF-8',
+    codes: [0, 3],
     titles: ['Gr\uFFFD\uFFFDe'],
     problem: /^line 2 .* save the file as UTF-8$/,
   },
-])('a file with $name', async ({ file, content, printed, titles, problem }) => {
+])('a file with $name', async ({ file, content, printed, titles, problem, codes = [0, 0] }) => {
   const directory = mkdtempSync(join(tmpdir(), 'dashboards-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
   writeFileSync(join(directory, file), content)
 
   const lines = []
   const print = (line) => lines.push(line)
-  const code = checkDashboards([directory], { lintFatal: true }, { print, printError: print, readFile: readFileSync })
+  const check = (flags) => checkDashboards([directory], flags, { print, printError: print, readFile: readFileSync })
+  expect([check({ lintFatal: false }), check({ lintFatal: true })]).toEqual(codes)
   expect(lines.join()).toContain(printed)
-  expect(code).toBe(problem === undefined ? 0 : 1)
 
   const clock = { monotonicMs: () => 0, sleep: async () => {} }
   const library = new DashboardLibrary([dashboardFiles(directory)], [], { list: async () => [] }, clock)

@@ -4,11 +4,9 @@ import { join } from 'node:path'
 import { messageOf } from '../../../base/errors.ts'
 import { limits } from '../../../base/limits.ts'
 import { dashboardOf } from '../../../dashboards/dashboard.ts'
-import { documentsOf } from '../../../dashboards/documents.ts'
-import { dashboardFiles } from '../../../server/dashboard-files.ts'
+import { documentsOf, encodingProblem } from '../../../dashboards/documents.ts'
+import { dashboardFiles, decodeDashboardFile } from '../../../server/dashboard-files.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
-import { readText } from '../../../config/config-files.ts'
-import { printProblem, type ConfigProblem } from '../../../schema/problem.ts'
 
 /** @param paths files, or directories as for --web.dashboards. */
 export function checkDashboards(paths: readonly string[], { lintFatal }: Readonly<{ lintFatal: boolean }>, io: CheckIo): ExitCode {
@@ -42,14 +40,15 @@ function printRemarks(file: string, io: CheckIo): boolean {
   // Text from the file must not begin a line of a CI log, or control the terminal
   const print = (line: string): void => io.print(line.replace(/\p{Cc}/gu, ' '))
 
-  const problems: ConfigProblem[] = []
-  const text = readText(file, io, problems)
-  if (text === null) throw new Error(printProblem(problems[0]!))
-
+  const text = decodeDashboardFile(io.readFile(file))
   const documents = documentsOf(text, file)
   if (documents.length === 0) print('  SKIPPED: a provisioning file of Grafana')
 
-  let hasRemarks = false
+  // The server shows such a file too, so this is no failure
+  const problem = encodingProblem(text)
+  if (problem !== '') print(`  WARNING: ${problem}`)
+
+  let hasRemarks = problem !== ''
   for (const { dashboard, name } of documents) {
     const { title, missing, panels: all } = dashboardOf(dashboard, { uid: name || file, folder: '', isOwn: false, readOnly: '' })
     const panels = all.filter(({ kind }) => kind !== 'row')
