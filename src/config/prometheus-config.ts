@@ -29,7 +29,7 @@ import { globalEscapingProblem, scrapeConfigList, type ScrapeJob } from './scrap
 import { JobLoader, type KnownJobs, type LoadedJob } from './job-loader.ts'
 import { finishOtlp, finishStorage, finishTracing, translationProblem } from './storage-config.ts'
 import type { OtlpOptions, RetentionDefault, StorageOptions, TracingOptions } from './storage-config.ts'
-import { expandEnvironment, type Environment } from '../yaml/environment.ts'
+import { expandEnvironment, unexpandedWarnings, type Environment } from '../yaml/environment.ts'
 
 const scrapeConfigFile = struct('config.ScrapeConfigs', { scrape_configs: field(scrapeConfigList) })
 
@@ -125,7 +125,7 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
   const value = isNull(tree.root) ? prometheusConfig.defaults() : yield* readSteps(prometheusConfig, tree.root, reader, '')
   if (value === undefined) return { config: null, problems: reader.problems }
 
-  const warnings: string[] = []
+  const warnings = options.expandsEnv === true ? [] : unexpandedWarnings(source, path)
   const global = finishGlobal(value.global, reader, {
     features: options.features ?? {},
     env: options.env,

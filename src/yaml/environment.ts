@@ -64,3 +64,9 @@ export function variableNamesIn(text: string): string[] {
   const found = text.replace(/^[ \t]*#.*/gm, '').matchAll(references)
   return [...found].flatMap(([, name]) => name ?? [])
 }
+
+/** For a file that is loaded without the flag. A reference is a valid password, so the mistake would show only when a request fails. */
+export function unexpandedWarnings(text: string, file: string): string[] {
+  const [name] = variableNamesIn(text)
+  return name === undefined ? [] : [`${file}: \${env:${name}} is not replaced without --config.expand-env`]
+}

@@ -52,7 +52,25 @@ it('scrapes and pages with a token from the environment, and shows it nowhere', 
     expect(text).not.toContain('hunter2')
   }
   expect(server.log).not.toContain('hunter2')
+  expect(server.log).not.toContain('is not replaced')
   expect(spawnSync('grep', ['-r', 'hunter2', home.path]).status).toBe(1)
+})
+
+it('warns of each file if the flag is left out', { timeout: 120_000 }, async () => {
+  const webhook = { url: 'http://127.0.0.1:1/', http_config: { authorization } }
+  const other = new ServerHome({
+    config: JSON.stringify({ scrape_configs: [{ job_name: 'a', authorization }] }),
+    files: { 'am.yml': JSON.stringify({ route: { receiver: 'pager' }, receivers: [{ name: 'pager', webhook_configs: [webhook] }] }) },
+  })
+  onTestFinished(() => other.remove())
+
+  const server = await other.start(
+    `--alertmanager.config.file=${join(other.path, 'am.yml')}`,
+    `--alertmanager.web.listen-address=127.0.0.1:${await freePort()}`,
+  )
+  await server.stop()
+  for (const file of ['prometheus.yml', 'am.yml'])
+    expect(server.log).toContain(`${file}: \${env:PEER_TOKEN} is not replaced without --config.expand-env`)
 })
 
 it.each([

@@ -51,6 +51,7 @@ import { requestLimits } from '../request-limits.ts'
 import type { AlertmanagerOutside } from '../../ports/outside.ts'
 import { alertmanagerOutside, type AlertmanagerTrial } from './outside.ts'
 import { environmentIf } from '../../config/node/environment.ts'
+import { unexpandedWarnings } from '../../yaml/environment.ts'
 
 /** How long a start waits for AlertmanagerConfigs, so that the first alerts find their routes. */
 const configsWaitMs = 10_000
@@ -294,10 +295,12 @@ export class AlertmanagerServer {
   }
 
   #load(): AlertmanagerConfig {
+    const { 'config.file': path, 'config.expand-env': expandsEnv } = this.#settings.flags
     const file = this.#file()
+    if (!expandsEnv) for (const warning of unexpandedWarnings(file.text, path)) this.#logger.warn({}, warning)
+
     if (this.#configs === null || this.#ofConfigs === null) return file
     const text = this.#ofConfigs.withSections(file.text, this.#configs.sections())
-    const path = this.#settings.flags['config.file']
     return text === file.text ? file : checked(path, parseAlertmanagerConfig(text, path, this.#settings.options.matcherMode))
   }
 
