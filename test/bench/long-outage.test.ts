@@ -66,12 +66,13 @@ async function writeSteps({ url }, firstStep, startMs) {
 /** A target whose outages never end, and the pager. */
 async function startSite() {
   const site = { outages: 0, pages: [], port: await freePort() }
-  const server = createServer(async (request, response) => {
+  const respond = async (request, response) => {
     if (request.method === 'POST')
       for (const { labels, status } of JSON.parse(await text(request)).alerts) site.pages.push(`${labels.outage} ${status}`)
     response.setHeader('Content-Type', 'text/plain')
     response.end(Array.from({ length: site.outages }, (_, i) => `errors{outage="${i + 1}"} 1\n`).join(''))
-  }).listen(site.port, '127.0.0.1')
+  }
+  const server = createServer((request, response) => void respond(request, response)).listen(site.port, '127.0.0.1')
   onTestFinished(() => void server.close())
   return site
 }

@@ -12,7 +12,9 @@ if (process.env['RECORD'] === 'checkout') writeFileSync(file, [...new Set([...re
 
 /** Release 0.4 publishes its firing alerts and expects no response. The records of rules replace these (mixed-rules.test.ts). */
 const isRetired = (line) => line.startsWith('nats hive.alerts ')
-const released = read().filter((line) => !isRetired(line))
+/** Only a trial sets this field, for its own workers. It is never a node of a hive. */
+const isLocal = (line) => line.startsWith('operation runLeaves request.flat?')
+const released = read().filter((line) => !isRetired(line) && !isLocal(line))
 
 const withoutMarks = (text) => text.replaceAll('?', '')
 const pathOf = (line) => line.split(' ', 3).join(' ')

@@ -33,7 +33,7 @@ const cases = [
     h: 6,
     type: 'state-timeline',
     title: 'Throttling',
-    targets: named(...'abcdefg'),
+    targets: named(...'abcdefg'.split('')),
     fieldConfig: oneMeans('off', 'transparent'),
     shows: [/\d\d:\d\d/],
   },

@@ -38,7 +38,7 @@ scrape_configs: [{job_name: app, static_configs: [{targets: ['app:80']}]}]
     return { status: 204 }
   })
   const roles = new Roles(settings, storage, loaded, {
-    clock, disk, random: simulatedRandom(1), http: network.http('agent'), hostname: 'agent', hive: null, metrics: new MetricsRegistry(), logger: silentLogger,
+    clock, disk, random: simulatedRandom(1), http: network.http('agent'), hostname: 'agent', hive: null, ownAlertmanager: null, metrics: new MetricsRegistry(), logger: silentLogger,
     resolver: { resolve: async () => [] },
     watcher: { watch: () => ({ close: () => {} }) },
     environment: {}, programs: { run: async () => Promise.reject(new Error('no programs here')) },

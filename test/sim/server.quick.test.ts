@@ -95,7 +95,7 @@ async function life(seed: number): Promise<Trace> {
     const metrics = new MetricsRegistry()
     const loaded = configuration('30s')
     const roles = new Roles(settings, storage, loaded, {
-      clock, disk, random, http: network.http('server'), hostname: 'server', hive: null, metrics, logger,
+      clock, disk, random, http: network.http('server'), hostname: 'server', hive: null, ownAlertmanager: null, metrics, logger,
       resolver: { resolve: async () => [] },
       watcher: { watch: () => ({ close: () => {} }) },
       environment: {}, programs: { run: async () => Promise.reject(new Error('no programs here')) },

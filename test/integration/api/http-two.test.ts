@@ -171,7 +171,7 @@ it.each(['1.1', '2'])('runs no handler for a client of HTTP/%s that left during 
   const client =
     version === '2'
       ? server.session().ask({ ':method': 'POST' }, false).stream.end('a 1')
-      : silentClient(server.url, 'POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\na 1').socket
+      : silentClient(server.url, 'POST / HTTP/1.1\r\nHost: x\r\nUser-Agent: Go\r\nContent-Length: 3\r\n\r\na 1').socket
   const closed = once(await arrived.promise, 'close')
   client.destroy()
   await closed

@@ -60,7 +60,7 @@ describe('targets of promhive add', () => {
   it.each(['rules.yml', 'targets/machines/../../rules.yml', 'targets/machines/.shared'])('cannot be %s', (other) => {
     const { root, targets } = nodeWith(null)
     targets.merge([{ path: other, modifiedMs: 1, base64: '' }])
-    expect(readdirSync(root, { recursive: true }).sort()).toEqual(['prometheus.yml', 'targets', 'targets/machines'])
+    expect(readdirSync(root, { recursive: true, encoding: 'utf8' }).sort()).toEqual(['prometheus.yml', 'targets', 'targets/machines'])
   })
 })
 
