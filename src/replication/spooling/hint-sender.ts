@@ -27,6 +27,7 @@ export type HintSenderDependencies = Readonly<{
 
 const triesMax = 4
 const retryMs = 100
+const slowRequestMs = 250
 const requestBytesMax = 4 << 20
 
 /** The last record of a shard that a node has received, with its offset in the spool. */
@@ -141,7 +142,7 @@ export class HintSender {
    * @param skipped collects the shards of which the node has no replica, so that their records do not fill the following requests.
    */
   async #sendSome(node: NodeId, delivered: Map<number, Delivered>, skipped: Set<ShardId>): Promise<boolean> {
-    const { spool } = this.#deps
+    const { spool, membership, clock } = this.#deps
     const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node) && !skipped.has(shard))
     if (shards.length === 0) return false
     const records: HintRequest['records'][number][] = []
@@ -166,7 +167,11 @@ export class HintSender {
       }
       if (bytes > requestBytesMax) break
     }
+    const startMs = clock.monotonicMs()
     const lacking = await this.#request(node, { kind: 'early', records, after })
+    // Another node that gets a backlog may also be applying the log, and has rules to evaluate
+    const durationMs = clock.monotonicMs() - startMs
+    if (bytes > requestBytesMax && node !== membership.number && durationMs > slowRequestMs) await clock.sleep(durationMs)
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
     // `lacking` lists the shards whose hints the node refused. If the node had accepted earlier hints of a shard, it has lost them, so
     // start over. If it had accepted none, it has yet to open its replica, so skip the shard until the next delivery.

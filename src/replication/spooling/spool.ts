@@ -26,8 +26,8 @@ export type SpoolDependencies = Readonly<{
   send: Log['append']
   /** Makes a shard's spooled records visible to queries before NATS delivers them (hint-sender.ts). `keep` waits for this. */
   show: (shard: ShardId) => Promise<void>
-  /** By how many records this node's replica is behind the last one that it has sent. */
-  localLag?: (shard: ShardId) => number
+  /** Whether this node's replica has received records that it has yet to apply. Acks come only from the leader. */
+  isApplying?: (shard: ShardId) => boolean
   clock: Clock
   logger: Logger
 }>
@@ -39,8 +39,11 @@ const lateWindowMs = 7 * dayMs
 /** Scrapes give a shard this many records in about three minutes. */
 export const backlogRecordsMin = 100
 
-/** How far sending may run ahead of the replicas. */
-const aheadRecordsMax = 16
+const recordsPerPause = 16
+/** A replica may have to cut blocks before it applies more records. */
+const applyMsMax = 10_000
+/** The pause, relative to the wait before it. It is short, because the spool must shrink while new records arrive. */
+const idleShare = 0.25
 
 /** One shard's position in the spool. */
 type ShardPosition = {
@@ -305,20 +308,26 @@ export class Spool {
         // `again` was called meanwhile, so start over with the first unapplied record.
         if (position.generation !== generation) break
         this.#accepted(shard, offset, taken!)
-        if (offset % aheadRecordsMax === 0) await this.#waitForReplicas(shard)
+        if (offset % recordsPerPause === 0 && this.hasBacklog) await this.#waitForReplicas(shard)
       }
     }
   }
 
   /**
-   * NATS takes records faster than replicas apply them, and rules cannot read a replica that is far behind its log. The wait is bounded,
-   * because no replica may be running.
+   * NATS takes a backlog faster than replicas apply it. A storage worker runs no query while it has records to apply, so rules would stop
+   * for minutes. Sending therefore waits until the replicas have caught up, and then leaves them some time.
    */
   async #waitForReplicas(shard: ShardId): Promise<void> {
-    const { clock, localLag } = this.#deps
-    const untilMs = clock.monotonicMs() + replyMs
-    const lag = (): number => Math.max(this.#of(shard).taken.length, localLag?.(shard) ?? 0)
-    while (lag() > aheadRecordsMax && !this.#stopped && clock.monotonicMs() < untilMs) await clock.sleep(busyPollMs)
+    const { clock, isApplying } = this.#deps
+    const position = this.#of(shard)
+    const startMs = clock.monotonicMs()
+    const waitedMs = (): number => clock.monotonicMs() - startMs
+    // If even earlier records have no ack, no replica may be running
+    const waitMsMax = position.taken.length > recordsPerPause ? replyMs : applyMsMax
+    const isBusy = (): boolean => position.taken.length > 0 || isApplying?.(shard) === true
+
+    while (isBusy() && !this.#stopped && waitedMs() < waitMsMax) await clock.sleep(busyPollMs)
+    if (!isBusy()) await clock.sleep(waitedMs() * idleShare)
   }
 
   async close(): Promise<void> {

@@ -20,7 +20,7 @@ export type HiveLogDependencies = Readonly<{
   status: LogStatus
   /** The first offset of each shard's current log. */
   logStarts: readonly Offset[]
-  spool: Pick<SpoolDependencies, 'log' | 'bytes' | 'bytesMax' | 'show'>
+  spool: Pick<SpoolDependencies, 'log' | 'bytes' | 'bytesMax' | 'show' | 'isApplying'>
   series: SpooledSeries
   received: ReceivedRecords
   clock: Clock
@@ -31,8 +31,6 @@ type ShardState = {
   readonly writer: ShardWriter
   /** The first offset that the local replica would need after a restart; undefined without a replica. */
   replicaNeeds: Offset | undefined
-  /** The last offset that the local replica has received from its current log; null while it follows none. */
-  receivedTo: Offset | null
   /** The first offset that remote write needs. */
   remoteWriteNeeds: Offset
   /** Remote write's reader of the records that the local replica receives. */
@@ -56,11 +54,7 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
       await series.inherit(parent, child)
       await series.save(child, this.#announcer!.publisher, this.#announcer!.openSeries(child), false)
     }
-    const localLag = (shard: ShardId): number => {
-      const { writer, receivedTo } = this.#of(shard)
-      return receivedTo === null ? 0 : writer.written - receivedTo
-    }
-    const spool = (this.spool = new Spool({ ...deps.spool, shards: logStarts.length, send, localLag, clock, logger }))
+    const spool = (this.spool = new Spool({ ...deps.spool, shards: logStarts.length, send, clock, logger }))
     const spoolSplit = new SpoolSplit({ spool, saveSeries, clock, logger })
     this.status = status
     this.#shared = { log, status, spool, spoolSplit, series, clock, announcer: () => this.#announcer, alias: () => this.#alias }
@@ -76,7 +70,6 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return (this.#shards[shard] ??= {
       writer: new ShardWriter(shard, this.#shared),
       replicaNeeds: undefined,
-      receivedTo: null,
       remoteWriteNeeds: 0,
       listener: null,
     })
@@ -129,16 +122,11 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     status.confirmed.receive(shard, from - 1)
     const take = (record: LogRecord): void => {
       status.confirmed.receive(shard, record.offset)
-      state.receivedTo = record.offset
       state.listener?.(record)
       received.take(shard, record)
       handler(record)
     }
-    const unfollow = log.follow(shard, from, take, failed, room)
-    return () => {
-      state.receivedTo = null
-      unfollow()
-    }
+    return log.follow(shard, from, take, failed, room)
   }
 
   /** Gives the records that the local replica receives to a second reader, too. Returns a function that unsubscribes. */

@@ -4,9 +4,10 @@ import { logOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import { HiveLog } from '../../replication/writing/hive-log.ts'
 import type { LogStatus } from '../../replication/writing/log-status.ts'
 import { ReceivedRecords } from '../../replication/writing/received-records.ts'
+import type { SpoolDependencies } from '../../replication/spooling/spool.ts'
 import { SpooledSeries } from '../../replication/spooling/spooled-series.ts'
 import { newestSnapshotOffset } from '../../storage/shared/shard-files.ts'
-import type { NodeId, ShardId } from '../../model/ids.ts'
+import type { NodeId } from '../../model/ids.ts'
 import type { MemberStorageDependencies } from './member-parts.ts'
 
 export type LocalRecords = Readonly<{
@@ -24,11 +25,10 @@ export function isAlone({ ready }: TableRow, node: NodeId): boolean {
   return ready.length === 1 && ready[0] === node
 }
 
-/** @param show passes a shard's spooled records to its replicas, for queries. */
 export async function openMemberLog(
   deps: MemberStorageDependencies,
   status: LogStatus,
-  show: (shard: ShardId) => Promise<void>,
+  replicas: Pick<SpoolDependencies, 'show' | 'isApplying'>,
 ): Promise<LocalRecords> {
   const { log, disk, dataDirectory, logger, membership, clock } = deps
   const results = await Promise.allSettled(
@@ -47,7 +47,7 @@ export async function openMemberLog(
     logger,
   )
   const received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
-  const spool = { log: spoolLog, bytes: () => spoolLog.size().bytes, bytesMax: spoolBytesMax, show }
+  const spool = { log: spoolLog, bytes: () => spoolLog.size().bytes, bytesMax: spoolBytesMax, ...replicas }
   const hiveLog = new HiveLog({ log, status, logStarts: membership.table.rows.map(logOf), spool, series, received, clock, logger })
   const failed = results.find((result) => result.status === 'rejected')
   if (failed !== undefined)

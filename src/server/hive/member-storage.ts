@@ -159,8 +159,19 @@ export class MemberStorage implements HivePart {
   }
 
   async openLog(): Promise<HiveLog> {
-    this.#records = await openMemberLog(this.#deps, this.#logStatus, (shard) => this.#parts?.hints.send(shard) ?? Promise.resolve())
+    this.#records = await openMemberLog(this.#deps, this.#logStatus, {
+      show: (shard) => this.#parts?.hints.send(shard) ?? Promise.resolve(),
+      isApplying: (shard) => this.#isApplying(shard),
+    })
     return this.#log
+  }
+
+  #isApplying(shard: ShardId): boolean {
+    const workers = this.#workers
+    if (workers === null || !workers.holds(shard) || !workers.isFollowing(shard)) return false
+    // A follower would hold its records back, to apply them in a batch
+    workers.sendDeferred([shard])
+    return workers.appliedTo(shard) < workers.receivedTo(shard)
   }
 
   publisher(newest: number, hasEnded: boolean): number {

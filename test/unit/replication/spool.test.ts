@@ -116,7 +116,7 @@ it.each([
 
 it.each([
   { name: 'as fast as replicas apply it', isAcked: true, sent: 200 },
-  { name: 'slowly while no replica applies it', isAcked: false, sent: 32 },
+  { name: 'slowly while no replica applies it', isAcked: false, sent: 16 },
 ])('sends a backlog $name', async ({ isAcked, sent }) => {
   const { clock, nats, hiveLog, write } = await writer()
   nats.isDown = true
@@ -125,7 +125,7 @@ it.each([
   if (isAcked) nats.beforeResponse = (offset) => hiveLog.writer(0).ack(offset)
   await clock.advance(900)
   expect(nats.accepted).toHaveLength(sent)
-  await clock.advance(15_000)
+  await clock.advance(25_000)
   expect(nats.accepted).toHaveLength(200)
 })
 
