@@ -25,7 +25,7 @@ const insertions = [
   // The first alternative is for releases up to 0.2.0
   [
     '/app.ts',
-    /const allowed = allowedMethods\(routes\)|const app = fastify\(/,
+    /const allowed = allowedMethods\(routes\)|const app\b.* = fastify\(/,
     'interfaceProbe.routes([...arguments[0].routes, ...(arguments[0].grpc ?? [])]); $&',
   ],
   // The sources must run, not dist/
