@@ -29,6 +29,7 @@ describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' 
       dataDirectory: `${directory.path}/${name}`,
       routePrefix: '/p',
       certificate: null,
+      managed: null,
       shards: null,
       setDataAside: null,
     }
