@@ -5,7 +5,7 @@ import { parseServeFlags } from '../../src/config/serve-flags.ts'
 import { nodeClock } from '../../src/ports/node/clock.ts'
 import { nodeDisk } from '../../src/ports/node/disk.ts'
 import { nodeRandom } from '../../src/ports/node/random.ts'
-import { joinHive } from '../../src/server/hive/join.ts'
+import { checkHiveFlags, joinHive } from '../../src/server/hive/join.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { temporaryDirectory, until } from '../support/processes.ts'
 
@@ -24,6 +24,7 @@ describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' 
   const join = async (name, ...more) => {
     const argv = [`--cluster.nats=${nats.url}`, `--cluster.name=${name}`, ...more, '--web.listen-address=127.0.0.1:9091']
     const { flags } = parseServeFlags(argv, { program: 'promhive serve', version: '' })
+    checkHiveFlags(flags)
     const options = {
       flags,
       dataDirectory: `${directory.path}/${name}`,
