@@ -113,8 +113,8 @@ export class HiveHolders implements SeriesHolders {
     return this.#own.hasBacklog
   }
 
-  noteBacklog(): void {
-    this.#poller.noteBacklog()
+  noteBacklog(forMs?: number): void {
+    this.#poller.noteBacklog(forMs)
   }
 
   holdsAll(): boolean {

@@ -19,8 +19,8 @@ const pollUnresponsiveMs = 1_300
 const pollAgainMs = 5_000
 
 export class ViewPoller {
-  /** Cleared by a poll that finds the spooled records on all replicas that respond. */
-  #mayLackSpooled = false
+  /** Until when replicas may lack spooled records. A poll that finds them on all responding replicas ends this. */
+  #mayLackUntilMs = -Infinity
   readonly #deps: ViewPollerDependencies
   readonly #replicas: InSyncReplicas[] = []
   /** By node: until when queries avoid the node after a request has failed to reach it. */
@@ -51,18 +51,18 @@ export class ViewPoller {
   }
 
   /** Notes that another node may have so many spooled records that replicas need long to get them. */
-  noteBacklog(): void {
-    this.#mayLackSpooled = true
+  noteBacklog(forMs = Infinity): void {
+    this.#mayLackUntilMs = this.#deps.clock.monotonicMs() + forMs
   }
 
   get mayLackSpooled(): boolean {
-    return this.#mayLackSpooled || this.#deps.own.hasBacklog
+    return this.#deps.clock.monotonicMs() < this.#mayLackUntilMs || this.#deps.own.hasBacklog
   }
 
   /** Finds out whether a replica that responds lacks spooled records. */
   async lacksSpooled(): Promise<boolean> {
     const view = await this.poll([...this.#deps.membership.table.rows.keys()])
-    this.#mayLackSpooled = view.lacksSpooled
+    this.#mayLackUntilMs = view.lacksSpooled ? Infinity : -Infinity
     return view.lacksSpooled
   }
 

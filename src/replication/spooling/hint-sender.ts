@@ -123,7 +123,8 @@ export class HintSender {
           // Reading megabytes of the spool for each attempt would keep this node busy for as long as the other one is dead
           if (recipient.state === 'unresponsive') await this.#request(node, { kind: 'early', records: [], after: [] })
           const skipped = new Set<ShardId>()
-          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped))) recipient.state = 'catchingUp'
+          const behind = new Set<ShardId>()
+          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped, behind))) recipient.state = 'catchingUp'
           recipient.state = 'current'
           break
         } catch {
@@ -140,14 +141,17 @@ export class HintSender {
   /**
    * Sends a node one request with records that it does not have yet. Returns whether another request should follow at once.
    * @param skipped collects the shards of which the node has no replica, so that their records do not fill the following requests.
+   * @param behind collects the shards whose replica may lack records that went through the log. Other replicas are assumed to have them,
+   * and refuse the request otherwise. Asking first would delay hints by a round trip for each shard.
    */
-  async #sendSome(node: NodeId, delivered: Map<number, Delivered>, skipped: Set<ShardId>): Promise<boolean> {
+  async #sendSome(node: NodeId, delivered: Map<number, Delivered>, skipped: Set<ShardId>, behind: Set<ShardId>): Promise<boolean> {
     const { spool, membership, clock } = this.#deps
     const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node) && !skipped.has(shard))
     if (shards.length === 0) return false
     const records: HintRequest['records'][number][] = []
     const after: SpooledId[] = []
     const lasts = new Map<number, Delivered>()
+    const assumed = new Set<ShardId>()
     let bytes = 0
     for (const shard of shards) {
       const last = delivered.get(shard) ?? (await this.#lastKept(node, shard))
@@ -157,7 +161,12 @@ export class HintSender {
       }
       for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
         const unsent = skippedBefore(record, lasts.get(shard))
-        const announcements = unsent === null ? [] : await this.#missingAnnouncements(node, { shard, ...unsent }, record)
+        let announcements: HintedRecord[] = []
+        if (unsent !== null && behind.has(shard)) announcements = await this.#missingAnnouncements(node, { shard, ...unsent }, record)
+        else if (unsent !== null) {
+          after.push({ shard, ...unsent })
+          assumed.add(shard)
+        }
         for (const hint of [...announcements, record]) {
           records.push({ shard, record: hint })
           bytes += hint.bytes.length
@@ -175,7 +184,8 @@ export class HintSender {
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
     // `lacking` lists the shards whose hints the node refused. If the node had accepted earlier hints of a shard, it has lost them, so
     // start over. If it had accepted none, it has yet to open its replica, so skip the shard until the next delivery.
-    const rewound = lacking.filter((shard) => delivered.delete(shard))
+    const rewound = lacking.filter((shard) => assumed.has(shard) || delivered.delete(shard))
+    for (const shard of rewound) if (assumed.has(shard)) behind.add(shard)
     for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)
     return rewound.length > 0 || bytes > requestBytesMax
   }

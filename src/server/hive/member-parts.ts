@@ -33,7 +33,7 @@ import type { Membership } from '../../../actors/membership/membership.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
-import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import { absentPeerMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { BlockImports } from '../../replication/repair/block-imports.ts'
 import { repairDirectory, ReplicaRepair } from '../../replication/repair/replica-repair.ts'
@@ -106,7 +106,7 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   const own = new ReplicaResponder({ ...deps, replicas })
   const holders: HiveHolders = new HiveHolders({ membership, own, peers, clock })
   // If NATS was down together with this node, the others have spooled records, and have yet to report that
-  holders.noteBacklog()
+  holders.noteBacklog(absentPeerMs)
   membership.findOthersBy?.(() => findOthers(membership, peers))
   membership.fullNodes.isNatsRefusing = () => hiveLog.status.isDown || hiveLog.status.isFull
   const hints = new HintSender(deps)
