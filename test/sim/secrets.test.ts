@@ -102,7 +102,7 @@ it('prometheus.yml', options, async () => {
     const { world, ports, show, expectNoLeaks } = simulation(behaviour)
     const storage = await world.open()
     const metrics = new MetricsRegistry()
-    const roles = new Roles(settings, storage, loaded, { ...ports, metrics, hive: null, ownAlertmanager: null, ownAlertmanager: null })
+    const roles = new Roles(settings, storage, loaded, { ...ports, metrics, hive: null, ownAlertmanager: null })
     await world.run(roles.apply(loaded))
     roles.start()
     await world.clock.advance(20_000)
