@@ -153,6 +153,11 @@ describe.skipIf(natsMissing !== '')(`nats-servers that fail${natsMissing === '' 
       const { flows, finish, acknowledged } = traffic(nodes, 2)
       await flows(10_000)
       expect((await nodes[0]!.link.manager.streams.info(stream)).config.num_replicas).toBe(3)
+      // NATS changes the configuration at once, but the stream survives its leader only when the new replicas have caught up
+      await until('the stream has two current followers', async () => {
+        const { cluster } = await nodes[0]!.link.manager.streams.info(stream)
+        return cluster?.desired === undefined && cluster?.replicas?.filter(({ current }) => current).length === 2
+      })
       const leader = await nats.leaderOf(async () => (await nodes[0]!.link.manager.streams.info(stream)).cluster?.leader)
       await nats.kill(leader)
       expect(await flows(20_000)).toBeLessThan(15_000)
