@@ -5,6 +5,9 @@ import type { Server, Socket } from 'node:net'
 import type { EdgeClock } from './routes.ts'
 
 const graceMs = 10_000
+/** A proxy's request can look like a script's too, and a query that it has abandoned would keep a core busy. */
+const queryGraceMs = 1_000
+const queryPath = /\/api\/v1\/query(_range)?(\?|$)/
 
 /** For servers without TLS. @param lastResponse returns the last response on a connection; null if there was no request. */
 export function allowHalfClose(server: Server, clock: EdgeClock, lastResponse: (socket: object) => ServerResponse | null): void {
@@ -16,7 +19,7 @@ export function allowHalfClose(server: Server, clock: EdgeClock, lastResponse: (
       const response = lastResponse(socket)
       if (response === null || response.writableFinished || !isForScript(response)) return void socket.end()
 
-      const timer = clock.after(graceMs, () => socket.end())
+      const timer = clock.after(queryPath.test(response.req.url ?? '') ? queryGraceMs : graceMs, () => socket.end())
       socket.once('close', () => timer.cancel())
     }),
   )
