@@ -3,7 +3,8 @@
 //
 //   ROWS    comma-separated: itself, 5 machines, 80 machines, 400 machines, hive (all)
 //   CORES   the numbers of cores that Promhive is made to see (2,8,64). A hive has the second, and is compared with that lone node
-//   HIVES   their sizes as NODES/REPLICAS/SHARDS, comma-separated (3/2/16,3/3/1)
+//   HIVES   their sizes as NODES/REPLICAS/SHARDS, comma-separated (3/3/1/joined,3/2/16). They have one external NATS
+//           server, unless /joined follows. /NAME runs the hive with that program of OTHERS
 //   OTHERS  more programs that take Promhive's flags, such as an earlier release: NAME=LAUNCHER, comma-separated
 //   WARM_UP, MEASURED  in seconds (270, 300)          ALERTMANAGER  the program that runs beside Prometheus
 import { existsSync, writeFileSync } from 'node:fs'
@@ -13,6 +14,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { isBuilt } from '../../src/cli/build/inputs.js'
 import { comparedServers, otherBuilds } from '../support/bench/compared-servers.ts'
 import { installations, startMachines, stoppedAtEnd } from '../support/bench/installations.ts'
+import { freePeerPort, natsPidIn } from '../support/hive/managed-hive.ts'
 import { startNats } from '../support/nats/server.ts'
 import { freePort, Process, temporaryDirectory, until } from '../support/processes.ts'
 import { root } from '../support/server.ts'
@@ -20,7 +22,7 @@ import { cpuOf, mebibytesOf } from '../support/usage.ts'
 
 const { BENCH, CORES = '2,8,64', WARM_UP = 270, MEASURED = 300, ALERTMANAGER = 'prometheus-alertmanager' } = process.env
 const rows = process.env['ROWS']?.split(',') ?? [...Object.keys(installations), 'hive']
-const hives = (process.env['HIVES'] ?? '3/2/16,3/3/1').split(',').map((size) => size.split('/').map(Number))
+const hives = (process.env['HIVES'] ?? '3/3/1/joined,3/2/16').split(',').map((size) => size.split('/'))
 const [own, ...peers] = comparedServers
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0)
 const localAddress = async () => `127.0.0.1:${await freePort()}`
@@ -62,24 +64,49 @@ async function startServer({ name, command: [file, ...args], isVictoria, isOwn, 
   processes.push(new Process(file, [...args, ...flags], env))
   await Promise.all(processes.map(stoppedAtEnd))
   await until(`${name} is ready`, async () => (await fetch(`http://${address}${isVictoria ? '/health' : '/-/ready'}`)).ok, 120_000, 200)
-  return { url: `http://${address}`, pids: processes.map(({ pid }) => pid) }
+  return { url: `http://${address}`, data, pids: processes.map(({ pid }) => pid) }
 }
 
-async function startHive(configOf, [nodes, replicas, shards]) {
+/** Both kinds of NATS give the flags of the next node, and later the processes of NATS. */
+async function externalNats() {
   const nats = await startNats()
   onTestFinished(() => nats.close())
-  const program = withCores('promhive', own.command, usualCores)
+  return { nextFlags: async () => [`--cluster.nats=${nats.url}`], pids: () => nats.pids() }
+}
+
+function managedNats() {
+  const directory = temporaryDirectory()
+  onTestFinished(directory.remove)
+  const ports = []
+  return {
+    async nextFlags() {
+      ports.push(await freePeerPort(ports))
+      return [
+        `--cluster.secret-file=${directory.path}/secret`,
+        `--cluster.listen-address=127.0.0.1:${ports.at(-1)}`,
+        ports.length === 1 ? '--cluster.init' : `--cluster.join=127.0.0.1:${ports[0]}`,
+      ]
+    },
+    pids: (servers) => servers.flatMap(({ data }) => natsPidIn(data) ?? []),
+  }
+}
+
+async function startHive(configOf, size) {
+  const [nodes, replicas, shards, variant] = size
+  const nats = variant === 'joined' ? managedNats() : await externalNats()
+  const build = otherBuilds.find(({ name }) => name === variant) ?? own
+  const program = withCores(build.name, build.command, usualCores)
+
   const servers = []
-  const flags = [`--cluster.nats=${nats.url}`, `--cluster.replicas=${replicas}`, `--cluster.shards=${shards}`]
-  while (servers.length < nodes) servers.push(await startServer(program, configOf, [...flags, `--cluster.name=n${servers.length}`]))
-  await until(
-    'the hive has settled',
-    async () => (await (await fetch(`${servers[0].url}/api/v1/cluster`)).json()).data.settled,
-    240_000,
-    500,
-  )
-  const pids = [...servers.flatMap((server) => server.pids), ...nats.pids()]
-  return { row: 'hive', name: `${nodes} nodes, ${replicas} replicas, ${shards} shards`, servers, pids, isOwn: true }
+  while (servers.length < Number(nodes)) {
+    const flags = [`--cluster.replicas=${replicas}`, `--cluster.shards=${shards}`, `--cluster.name=n${servers.length}`]
+    servers.push(await startServer(program, configOf, [...flags, ...(await nats.nextFlags())]))
+  }
+  const isSettled = async ({ url }) => (await (await fetch(`${url}/api/v1/cluster`)).json()).data.settled
+  await until('the hive has settled', async () => !(await Promise.all(servers.map(isSettled))).includes(false), 240_000, 500)
+
+  const pids = [...servers.flatMap((server) => server.pids), ...nats.pids(servers)]
+  return { row: 'hive', name: size.join('/'), programName: program.name, servers, pids, isOwn: true }
 }
 
 async function startSystems() {
@@ -128,8 +155,7 @@ it.skipIf(BENCH !== '1')('the cost of default flags (skipped unless BENCH=1: it 
   const lines = []
   for (const system of systems) {
     const { row, name, servers, seconds, mebibytes, isOwn } = system
-    const isBase = (other) =>
-      row === 'hive' ? other.row === '80 machines' && other.name === `promhive, ${usualCores} cores` : other.row === row
+    const isBase = (other) => (row === 'hive' ? other.row === '80 machines' && other.name === system.programName : other.row === row)
     const base = systems.find(isBase)
     const cell = (value, of, digits) => `${value.toFixed(digits)} (${(value / of).toFixed(2)})`
     lines.push({

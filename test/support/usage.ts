@@ -32,7 +32,7 @@ export function cpuStopwatch(pid: number): () => number {
   }
 }
 
-/** Resident/** Resident memory of a process: `VmRSS` now, `VmHWM` at its peak, `RssAnon` now without mapped files. */
+/** Resident memory of a process: `VmRSS` now, `VmHWM` at its peak, `RssAnon` now without mapped files. */
 export function mebibytesOf(pid: number, field: 'VmRSS' | 'VmHWM' | 'RssAnon'): number {
   return Number(new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) / 1024
 }

@@ -35,11 +35,7 @@ export class ManagedHive {
   }
 
   async listenFlag(name: string): Promise<string> {
-    while (this.peerPorts[name] === undefined) {
-      const port = await freePort()
-      const areFree = (await isFree(port + 1)) && (await isFree(port + 2))
-      if (areFree && Object.values(this.peerPorts).every((other) => Math.abs(other - port) > 2)) this.peerPorts[name] = port
-    }
+    this.peerPorts[name] ??= await freePeerPort(Object.values(this.peerPorts))
     return `--cluster.listen-address=127.0.0.1:${this.peerPorts[name]}`
   }
 
@@ -97,16 +93,29 @@ export class ManagedHive {
     }
   }
 
-  /** The process of a node's NATS server, which runs in its data directory. */
   natsPid(name: string): number | null {
-    const isServer = (pid: string): boolean => {
-      try {
-        const isInHome = readlinkSync(`/proc/${pid}/cwd`).startsWith(this.homes[name].dataDirectory)
-        return isInHome && readFileSync(`/proc/${pid}/comm`, 'utf8') === 'nats-server\n'
-      } catch {
-        return false
-      }
-    }
-    return Number(readdirSync('/proc').find(isServer)) || null
+    return natsPidIn(this.homes[name].dataDirectory)
   }
+}
+
+/** The first of three free ports in a row, which do not overlap with the three of any port in `taken`. */
+export async function freePeerPort(taken: readonly number[]): Promise<number> {
+  for (;;) {
+    const port = await freePort()
+    const areFree = (await isFree(port + 1)) && (await isFree(port + 2))
+    if (areFree && taken.every((other) => Math.abs(other - port) > 2)) return port
+  }
+}
+
+/** The process of a node's NATS server, which runs in its data directory. */
+export function natsPidIn(dataDirectory: string): number | null {
+  const isServer = (pid: string): boolean => {
+    try {
+      const isInHome = readlinkSync(`/proc/${pid}/cwd`).startsWith(dataDirectory)
+      return isInHome && readFileSync(`/proc/${pid}/comm`, 'utf8') === 'nats-server\n'
+    } catch {
+      return false
+    }
+  }
+  return Number(readdirSync('/proc').find(isServer)) || null
 }
