@@ -33,7 +33,8 @@ const options = /** @type {const} */ ({
  */
 async function responseOf(first, values) {
   const given = Object.fromEntries((values.header ?? []).map((line) => line.split(/:\s*(.*)/, 2)))
-  let [url, body] = [first, values['post-data']]
+  let url = first
+  let body = values['post-data']
   for (let redirects = 0; redirects <= redirectsMax; redirects++) {
     const { request } = url.protocol === 'https:' ? await import('node:https') : await import('node:http')
     const sent = request(url, {

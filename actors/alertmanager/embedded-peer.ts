@@ -115,7 +115,9 @@ export class EmbeddedPeer implements Peer {
   #poll(): void {
     if (this.#timer === null) return
     const { clock } = this.#deps
-    const [alerts, hive, nowMs] = [this.#alerts!, this.#hive, clock.monotonicMs()]
+    const alerts = this.#alerts!
+    const hive = this.#hive
+    const nowMs = clock.monotonicMs()
     const hasStalled = this.#hasStalled()
     const wasFrozen = this.#hasStalled(freezeMs)
     if (wasFrozen) {

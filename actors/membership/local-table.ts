@@ -74,7 +74,8 @@ export class LocalTable {
    * overwriting it with the restored one would leave two tables that change independently.
    */
   get isMissing(): boolean {
-    const [own, served] = [this.#table, this.#served]
+    const own = this.#table
+    const served = this.#served
     if (own === null || served === undefined) return false
     return served === null || served.hive !== own.hive || own.revision - served.revision > revisionsAhead / 2
   }

@@ -87,7 +87,8 @@ export class HiveLink {
   /** Divides a large part between its entries. */
   #enqueue({ key, data }: StatePart): void {
     this.#queuedBytes += data.length
-    let [start, end] = [0, 0]
+    let start = 0
+    let end = 0
     splitDelimited(data, ({ whole }) => {
       end += whole.length
       if (end - start < requestBytesMax && end < data.length) return
@@ -97,7 +98,8 @@ export class HiveLink {
   }
 
   #takeBatch(): StatePart[] {
-    let [count, bytes] = [0, 0]
+    let count = 0
+    let bytes = 0
     while (count < this.#queue.length && bytes < requestBytesMax) bytes += this.#queue[count++]!.data.length
     this.#queuedBytes -= bytes
     return this.#queue.splice(0, count)

@@ -74,7 +74,9 @@ export function decodeSilence(message: Uint8Array): MeshSilence {
   const mesh = meshType.decode(message)
   const read = mesh.silence.length === 0 ? null : silenceType.decode(mesh.silence)
   if (read === null || read.id === '') throw new PromhiveError('DECODE', 'invalid state')
-  const [startsAtNs, endsAtNs, updatedAtNs] = [timestampToNs(read.startsAt), timestampToNs(read.endsAt), timestampToNs(read.updatedAt)]
+  const startsAtNs = timestampToNs(read.startsAt)
+  const endsAtNs = timestampToNs(read.endsAt)
+  const updatedAtNs = timestampToNs(read.updatedAt)
   const sets = read.matcherSets.length > 0 ? read.matcherSets : read.matchers.length > 0 ? [read] : []
   const silence: Silence = {
     id: read.id,

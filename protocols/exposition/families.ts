@@ -256,7 +256,8 @@ export function writePushedFamily(family: PushedFamily): Uint8Array {
 
 /** Writes delimited messages, the format that Prometheus scrapes. */
 export function writePushedProtobuf(families: readonly PushedFamily[]): Uint8Array {
-  const [out, message] = [new ByteWriter(), new ByteWriter()]
+  const out = new ByteWriter()
+  const message = new ByteWriter()
   for (const family of families) {
     putFamily(message, family)
     moveDelimited(out, message)
@@ -270,7 +271,8 @@ function putFamily(out: ByteWriter, { name, help, unit, type, metrics }: PushedF
   if (help !== '') putString(out, 18, help)
   out.u8(24)
   out.uvarint(familyTypes.indexOf(type))
-  const [metric, pair] = [new ByteWriter(), new ByteWriter()]
+  const metric = new ByteWriter()
+  const pair = new ByteWriter()
   for (const { labels, rest } of metrics) {
     for (let i = 0; i < labels.length; i += 2) {
       putString(pair, 10, labels[i]!)

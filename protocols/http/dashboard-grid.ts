@@ -49,7 +49,8 @@ export const bottomOf = (places: readonly Place[]): number => places.reduce((bot
 
 /** The place for a new panel: beside the last one if there is room, else below all. */
 export function freePlace(places: readonly Place[]): Place {
-  const [width, height] = [gridColumns / 2, 8]
+  const width = gridColumns / 2
+  const height = 8
   const top = places.reduce((lowest, [, y]) => Math.max(lowest, y), 0)
   const isTaken = places.length === 0 || places.some(([x, y, w, h]) => x + w > width && y + h > top)
   return isTaken ? [0, bottomOf(places), width, height] : [width, top, width, height]

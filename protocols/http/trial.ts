@@ -72,7 +72,8 @@ export function listsOf({ cannotFire, noisiest, notified }: TrialReport): (reado
 export function costRows({ cost: { figures } }: TrialReport): string[][] {
   if (figures === null) return []
   const row = (name: string, key: keyof Usage, text: (value: number) => string): string[] => {
-    const [ours, theirs] = [figures.ours[key], figures.theirs[key]]
+    const ours = figures.ours[key]
+    const theirs = figures.theirs[key]
     return [name, text(ours), text(theirs), theirs > 0 ? `${(ours / theirs).toFixed(1)} ×` : '']
   }
   return [

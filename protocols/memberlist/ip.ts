@@ -12,7 +12,10 @@ export function printIp(bytes: Uint8Array): string {
   for (let i = 0; i < 8; i++) {
     let to = i
     while (groups[to] === 0) to++
-    if (to - i > longest) [from, longest] = [i, to - i]
+    if (to - i > longest) {
+      from = i
+      longest = to - i
+    }
   }
   const text = groups.map((group) => group.toString(16))
   return longest === 1 ? text.join(':') : `${text.slice(0, from).join(':')}::${text.slice(from + longest).join(':')}`

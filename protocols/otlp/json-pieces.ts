@@ -5,8 +5,14 @@ import { PromhiveError } from '../../src/base/errors.ts'
 const pieceBytes = 32 << 10
 /** Each level scans its text again. The attributes of a data point are at level 10. */
 const levelsMax = 20
-const [quote, comma, colon, backslash] = [0x22, 0x2c, 0x3a, 0x5c]
-const [openBracket, closeBracket, openBrace, closeBrace] = [0x5b, 0x5d, 0x7b, 0x7d]
+const quote = 0x22
+const comma = 0x2c
+const colon = 0x3a
+const backslash = 0x5c
+const openBracket = 0x5b
+const closeBracket = 0x5d
+const openBrace = 0x7b
+const closeBrace = 0x7d
 const utf8 = new TextDecoder('utf-8')
 
 const invalid = (why: string): PromhiveError => new PromhiveError('DECODE', `cannot read the request as JSON: ${why}`)

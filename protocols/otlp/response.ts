@@ -17,7 +17,8 @@ const file = protoFile(`
   message PartialSuccess { int64 rejected_data_points = 1; string error_message = 2; }
   message Status { int32 code = 1; string message = 2; }
 `)
-const [successType, statusType] = [file('ExportMetricsServiceResponse'), file('Status')]
+const successType = file('ExportMetricsServiceResponse')
+const statusType = file('Status')
 
 /** gRPC codes by HTTP status. */
 const codes: Readonly<Record<number, number>> = { 400: 3, 404: 5, 413: 8, 415: 3, 500: 13, 503: 14 }

@@ -20,7 +20,8 @@ const file = protoFile(`
   message SeriesV2 { repeated uint32 label_refs = 1; Sample sample = 2; MetadataV2 metadata = 5; }
   message MetadataV2 { int32 type = 1; uint32 help_ref = 3; }
 `)
-const [requestV1, requestV2] = [file('RequestV1'), file('RequestV2')]
+const requestV1 = file('RequestV1')
+const requestV2 = file('RequestV2')
 
 /** prometheus.WriteRequest. */
 export function encodeWriteV1(series: readonly SentSeries[], metadata: readonly SentMetadata[]): Uint8Array {

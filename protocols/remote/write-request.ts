@@ -357,7 +357,9 @@ export class WriteRequestV2 implements WriteRequestBuilder {
 
   /** @returns the position in #metadata for the series whose labels are in #refs. */
   #describe(count: number): number {
-    let [name, type, unit] = [0, 0, 0]
+    let name = 0
+    let type = 0
+    let unit = 0
     for (let i = 0; i < count; i += 2) {
       const label = this.#refs[i]!
       if (label === nameSymbol) name = this.#refs[i + 1]!

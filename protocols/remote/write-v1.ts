@@ -48,7 +48,10 @@ export class WriteV1Decoder extends WriteDecoder {
 
   #metadata(): void {
     const { reader } = this
-    let [type, family, help, unit] = [0, '', '', '']
+    let type = 0
+    let family = ''
+    let help = ''
+    let unit = ''
     const text = (): string => {
       const stop = reader.span()
       return this.textAt(reader.at, (reader.at = stop))

@@ -65,7 +65,8 @@ export class StateFile {
 
   /** Also removes an unfinished message that a crash has left at the end, because Prometheus' Alertmanager would not start with it. */
   #open(): DiskFile {
-    const [disk, path] = [this.#disk, this.#path]
+    const disk = this.#disk
+    const path = this.#path
     makeDurableDirectory(disk, directoryOf(path))
     const known = disk.exists(path)
     const file = disk.open(path, 'append')
@@ -209,7 +210,8 @@ export class StateFile {
   }
 
   async #replace(): Promise<number> {
-    const [disk, path] = [this.#disk, this.#path]
+    const disk = this.#disk
+    const path = this.#path
     const before = this.#file ?? this.#open()
     const parts = this.#all()
     makeDurableDirectory(disk, directoryOf(path))

@@ -115,7 +115,8 @@ function* postingsOf(labels: Labels, times: readonly number[], query: OtherAlert
   for (let first = 0, last = 0; last < times.length; last++) {
     const nextMs = times[last + 1] ?? Infinity
     if (nextMs - times[last]! <= 1.5 * intervalMs) continue
-    const [startsAtMs, endsAtMs] = [times[first]!, times[last]! + intervalMs]
+    const startsAtMs = times[first]!
+    const endsAtMs = times[last]! + intervalMs
     yield { rule, atMs: startsAtMs, labels, startsAtMs, endsAtMs: endsAtMs + resendMs }
     for (let atMs = endsAtMs; atMs < nextMs && atMs <= endsAtMs + resolvedRetentionMs; atMs += resendMs)
       yield { rule, atMs, labels, startsAtMs, endsAtMs }

@@ -1,11 +1,16 @@
 // XXH64 with seed 0 (Yann Collet's public specification).
 // Prometheus hashes label sets with it, and limit_ratio in PromQL depends on the result.
 // 64-bit numbers are stored in two halves, which is several times faster than BigInt, and V8 needs megabytes less to compile it.
-const [prime1High, prime1Low] = [0x9e3779b1, 0x85ebca87]
-const [prime2High, prime2Low] = [0xc2b2ae3d, 0x27d4eb4f]
-const [prime3High, prime3Low] = [0x165667b1, 0x9e3779f9]
-const [prime4High, prime4Low] = [0x85ebca77, 0xc2b2ae63]
-const [prime5High, prime5Low] = [0x27d4eb2f, 0x165667c5]
+const prime1High = 0x9e3779b1
+const prime1Low = 0x85ebca87
+const prime2High = 0xc2b2ae3d
+const prime2Low = 0x27d4eb4f
+const prime3High = 0x165667b1
+const prime3Low = 0x9e3779f9
+const prime4High = 0x85ebca77
+const prime4Low = 0xc2b2ae63
+const prime5High = 0x27d4eb2f
+const prime5Low = 0x165667c5
 
 /** The current number, which all functions below change. */
 let high = 0

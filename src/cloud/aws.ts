@@ -126,9 +126,11 @@ export class AwsAccount {
     const { accessKey, secretKey, profile } = this.#access
     if (accessKey !== '' && !secretKey.isEmpty) return lasting(accessKey, secretKey.reveal())
     if (profile !== '') return this.#ofProfile(api, profile)
-    const [key, secret] = [this.#env('AWS_ACCESS_KEY_ID'), this.#env('AWS_SECRET_ACCESS_KEY')]
+    const key = this.#env('AWS_ACCESS_KEY_ID')
+    const secret = this.#env('AWS_SECRET_ACCESS_KEY')
     if (key !== '' && secret !== '') return lasting(key, secret, this.#env('AWS_SESSION_TOKEN'))
-    const [tokenFile, role] = [this.#env('AWS_WEB_IDENTITY_TOKEN_FILE'), this.#env('AWS_ROLE_ARN')]
+    const tokenFile = this.#env('AWS_WEB_IDENTITY_TOKEN_FILE')
+    const role = this.#env('AWS_ROLE_ARN')
     if (tokenFile !== '' && role !== '') return this.#webIdentity(api, role, tokenFile, this.#env('AWS_ROLE_SESSION_NAME'))
     if (this.#profile('').size > 0 && !lacksCredentials(this.#profile(''))) return this.#ofProfile(api, '')
     return this.#ofHost(api)

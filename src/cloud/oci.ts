@@ -110,12 +110,10 @@ export class OciLogin {
       const response = await api.request(base + path, { headers: { authorization: 'Bearer Oracle' }, timeoutMs: metadataTimeoutMs })
       return new TextDecoder().decode(response.body)
     }
-    const [region, certificate, privateKey, intermediate] = [
-      (await read('/instance/region')).trim(),
-      await read('/identity/cert.pem'),
-      await read('/identity/key.pem'),
-      await read('/identity/intermediate.pem'),
-    ]
+    const region = (await read('/instance/region')).trim()
+    const certificate = await read('/identity/cert.pem')
+    const privateKey = await read('/identity/key.pem')
+    const intermediate = await read('/identity/intermediate.pem')
     const { subject, fingerprint } = keys.certificate(certificate)
     const tenancy = /opc-tenant:([^\s,+]+)/.exec(subject)?.[1]
     if (tenancy === undefined) throw new PromhiveError('DISCOVERY', "the machine's certificate names no tenancy")

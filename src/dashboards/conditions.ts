@@ -13,7 +13,8 @@ function ruleOf({ kind, spec }: Json): ConditionData['rules'] {
 /** With an unsupported rule, there is no condition, so the row or panel is always shown. */
 export function conditionOf(panel: Json): Readonly<{ condition: ConditionData | null; remarks: readonly string[] }> {
   const { visibility, condition, items } = recordOf(panel['condition'])
-  const [given, hides] = [recordsOf(items), visibility === 'hide']
+  const given = recordsOf(items)
+  const hides = visibility === 'hide'
   const rules = given.flatMap(ruleOf)
   if (rules.length === given.length)
     return { condition: rules.length === 0 ? null : { hides, needsAll: condition !== 'or', rules }, remarks: [] }

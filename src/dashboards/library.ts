@@ -251,7 +251,8 @@ export class DashboardLibrary {
       // Each tenant has a limit of its own, which applies when it saves
       const read = found.filter(({ owned }, i) => owned !== undefined || i < filesMax)
       for (const file of read) {
-        const [key, stamp] = [`${source.name}: ${file.path}`, `${file.sizeBytes} ${file.version}`]
+        const key = `${source.name}: ${file.path}`
+        const stamp = `${file.sizeBytes} ${file.version}`
         const before = this.#known.get(key)
         next.set(key, before?.stamp === stamp ? before : await this.#readFile(source, file, stamp))
       }

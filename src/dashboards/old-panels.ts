@@ -221,7 +221,8 @@ function singleStat(panel: Json): Json {
   const gauge = recordOf(panel['gauge'])
   const isGauge = gauge['show'] === true
   const column = recordsOf(panel['targets']).some(({ format }) => format === 'table') ? textOf(panel['tableColumn']) : ''
-  const [prefix, postfix] = [textOf(panel['prefix']), textOf(panel['postfix']).trim()]
+  const prefix = textOf(panel['prefix'])
+  const postfix = textOf(panel['postfix']).trim()
   const affix = postfix !== '' ? `suffix:${postfix}` : prefix !== '' ? `prefix:${prefix}` : 'none'
   const isColored = panel['colorBackground'] === true || panel['colorValue'] === true
   return {

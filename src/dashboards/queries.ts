@@ -15,7 +15,8 @@ export type PanelQueries = Readonly<{
 
 export function queriesOf(panel: Json, sourceOf: SourceOf, byId: ReadonlyMap<number, Json>, depth = 0): PanelQueries {
   const source = sourceOf(panel['datasource'])
-  const [sources, others] = [new Set<string>(), new Set<string>()]
+  const sources = new Set<string>()
+  const others = new Set<string>()
   let transformations = recordsOf(panel['transformations'])
   const queries = recordsOf(panel['targets']).flatMap((target, i): readonly QueryData[] => {
     const given = 'datasource' in target ? sourceOf(target['datasource']) : source

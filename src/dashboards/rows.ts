@@ -52,11 +52,16 @@ function ofRows(rows: readonly Json[]): readonly Json[] {
         gridPos: { x: 0, y: top++, w: columns, h: 1 },
       })
     const height = linesOf(row['height'])
-    let [x, y, lowest] = [0, top, top + height]
+    let x = 0
+    let y = top
+    let lowest = top + height
     for (const panel of childrenOf(row, 'panels')) {
       const w = Math.min(columns, Math.floor(numberOf(panel['span']) || 4) * 2)
       const h = 'height' in panel ? linesOf(panel['height']) : height
-      if (x + w > columns) [x, y] = [0, lowest]
+      if (x + w > columns) {
+        x = 0
+        y = lowest
+      }
       panels.push({ ...panel, gridPos: { x, y, w, h } })
       x += w
       lowest = Math.max(lowest, y + h)

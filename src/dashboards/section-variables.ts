@@ -32,7 +32,8 @@ export class SectionVariables {
   add(section: Json, outer: Renames): Renames {
     const renames = new Map(outer)
     for (const given of recordsOf(section['variables'])) {
-      const [name, variable] = [nameOf(given), withRenames({ ...given, isOfSection: true }, renames)]
+      const name = nameOf(given)
+      const variable = withRenames({ ...given, isOfSection: true }, renames)
       if (JSON.stringify(this.#byName.get(name) ?? variable) === JSON.stringify(variable)) {
         this.#byName.set(name, variable)
         renames.set(name, name)
@@ -40,7 +41,8 @@ export class SectionVariables {
       }
       let count = this.#byName.size + 1
       while (this.#byName.has(`${name}_${count}`)) count++
-      const [unique, spec] = [`${name}_${count}`, recordOf(variable['spec'])]
+      const unique = `${name}_${count}`
+      const spec = recordOf(variable['spec'])
       const label = `${textOf(spec['label']) || name} (${textOf(section['title']) || count})`
       this.#byName.set(unique, { ...variable, spec: { ...spec, name: unique, label } })
       renames.set(name, unique)

@@ -77,7 +77,8 @@ export class DocumentStore {
 
   /** The newest first. */
   versions(key: DocumentKey): readonly VersionData[] {
-    const [{ history }, uid] = [this.#folder, uidOf(key)]
+    const { history } = this.#folder
+    const uid = uidOf(key)
     const isReadable = (hash: string): boolean => hash === this.get(key)?.version || history.hasText(uid, hash)
     return history
       .versions(uid)

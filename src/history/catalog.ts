@@ -180,7 +180,8 @@ export class CatalogReader {
     const problems: string[] = []
     const found = new Map<string, BucketRecord>()
     await inParallel(keys, descriptionsAtOnce, async (key) => {
-      const [isClaim, known] = [key.startsWith(claimsPrefix), this.#records.get(key)]
+      const isClaim = key.startsWith(claimsPrefix)
+      const known = this.#records.get(key)
       if (known !== undefined && !isClaim) return void found.set(key, known)
       try {
         const bytes = await (isClaim ? this.#claims : this.#bucket).get(key, undefined, signal)

@@ -70,7 +70,8 @@ function* patched(blocks: readonly CatalogEntry[], patches: readonly CatalogEntr
   const targetOf = (patch: CatalogEntry): CatalogEntry | null => {
     const [target, ...others] = blocks.filter(({ block }) => touches([rangeOf(block)], rangeOf(patch.block)))
     if (target === undefined || others.length > 0 || !isFree(target) || !canMerge([target, patch])) return null
-    const [first, last] = [Math.floor(target.block.minTime / windowMs), Math.ceil(target.block.maxTime / windowMs)]
+    const first = Math.floor(target.block.minTime / windowMs)
+    const last = Math.ceil(target.block.maxTime / windowMs)
     return patch.block.minTime >= first * windowMs && patch.block.maxTime <= last * windowMs ? target : null
   }
   for (const [target, its] of Map.groupBy(patches.filter(isFree), targetOf)) if (target !== null) yield [target, ...its]

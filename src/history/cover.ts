@@ -49,7 +49,8 @@ function standsFor(block: HistoryBlock, other: HistoryBlock): boolean {
 
 /** The time that two ranges share; null if there is none. */
 export function overlap(a: TimeRange, b: TimeRange): TimeRange | null {
-  const [startMs, endMs] = [Math.max(a.startMs, b.startMs), Math.min(a.endMs, b.endMs)]
+  const startMs = Math.max(a.startMs, b.startMs)
+  const endMs = Math.min(a.endMs, b.endMs)
   return startMs <= endMs ? { startMs, endMs } : null
 }
 

@@ -34,7 +34,8 @@ const seriesPerStep = 256
 export async function extractShard(request: BucketExtraction, deps: ExtractionDependencies): Promise<void> {
   const { shard, modulus, generation, ranges, directory } = request
   const { disk, clock, deletions, open } = deps
-  const [minTime, maxTime] = [ranges[0]!.startMs, ranges.at(-1)!.endMs + 1]
+  const minTime = ranges[0]!.startMs
+  const maxTime = ranges.at(-1)!.endMs + 1
   const bytes = new ByteWriter(1024)
   const isOfShard = (labels: Labels): boolean => {
     bytes.length = 0

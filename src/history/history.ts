@@ -375,7 +375,8 @@ export class History {
     const own = deletions.filter(({ owner }) => labelsEqual(owner, this.#identity.externalLabels))
     const related = this.#pasts.filter(({ isRelated }) => isRelated)
     const undecided = this.#pasts.filter(({ isRelated, kind }) => !isRelated && kind === 'open')
-    const [proven, unproven] = [[...own, ...deletionsBefore(related, deletions)], deletionsBefore(undecided, deletions)]
+    const proven = [...own, ...deletionsBefore(related, deletions)]
+    const unproven = deletionsBefore(undecided, deletions)
     const { due = [], later = [] } = Object.groupBy(proven, ({ id }) =>
       deletionsUntilMs === null || ulidTimeMs(id) <= deletionsUntilMs ? 'due' : 'later',
     )

@@ -45,7 +45,8 @@ function absentAmong(
   expected: readonly ExpectedBlock[],
   bucket: readonly BucketBlock[],
 ): { block: ExpectedBlock; marked: BucketBlock[] }[] {
-  const [isIntact, isDamaged] = [holdingTest(bucket, 'intact'), holdingTest(bucket, 'damaged')]
+  const isIntact = holdingTest(bucket, 'intact')
+  const isDamaged = holdingTest(bucket, 'damaged')
   // The mark of a block that was merged into a damaged one does not mean that its samples are unwanted
   const markedAs = (block: ExpectedBlock): BucketBlock[] =>
     isDamaged(block) ? [] : bucket.filter((one) => one.state === 'marked' && isSameBlock(block, one))

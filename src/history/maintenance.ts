@@ -92,7 +92,8 @@ export class Maintenance {
     const cleanUp =
       this.cleanupFailure === null ? (step: () => Promise<void>) => step().catch((thrown) => this.#pauseCleanup(thrown)) : null
     await cleanUp?.(() => this.#removePartial(catalog))
-    const [nowMs, before] = [clock.nowMs(), JSON.stringify(this.#deps.removals)]
+    const nowMs = clock.nowMs()
+    const before = JSON.stringify(this.#deps.removals)
     const planned: [BlockGroup, Iterable<CompactionJob>][] = []
     for (const group of this.#groups(catalog, labels)) {
       await cleanUp?.(() => this.#markSuperseded(group.all))

@@ -31,7 +31,8 @@ export async function findDeleted(
   deletions: readonly Deletion[],
 ): Promise<Readonly<{ found: Deletion[]; series: number }>> {
   const { block } = open
-  const [found, refs] = [new Set<Deletion>(), new Set<number>()]
+  const found = new Set<Deletion>()
+  const refs = new Set<number>()
   for (const deletion of deletions) {
     const deleted = deletedIn(block, [deletion])
     if (deleted === null) continue

@@ -61,7 +61,8 @@ export function continueCounter(merged: SampleColumns, runs: readonly Run[]): vo
   /** Whether the previous run has other values in `merged` than in its replica. */
   let isShifted = false
   for (let r = 1, at = runs[0]!.to - runs[0]!.from; r < runs.length; r++) {
-    const [before, run] = [runs[r - 1]!, runs[r]!]
+    const before = runs[r - 1]!
+    const run = runs[r]!
     const isFloat = (merged.histograms?.[at] ?? null) === null
     isShifted = isFloat
       ? continueRun(floats, merged, at, before, run, isShifted)
@@ -118,7 +119,8 @@ function witnessOf<T>(columns: SampleColumns, sample: Side<T>): Witness<T> | nul
   const { times, weights, length } = columns
   if (length < 2 || sample.timeMs < times[0]! || sample.timeMs > times[length - 1]!) return null
   const next = firstAtOrBeyond(times, 1, length, sample.timeMs)
-  const [sinceMs, untilMs] = [sample.timeMs - times[next - 1]!, times[next]! - sample.timeMs]
+  const sinceMs = sample.timeMs - times[next - 1]!
+  const untilMs = times[next]! - sample.timeMs
   const isClose = sinceMs + untilMs <= intervalAt(columns, next) * closeIntervals
   return { columns, sample, isClose, distanceMs: Math.min(sinceMs, untilMs), weight: weights?.[sinceMs < untilMs ? next - 1 : next] ?? 1 }
 }
@@ -126,9 +128,11 @@ function witnessOf<T>(columns: SampleColumns, sample: Side<T>): Witness<T> | nul
 /** Whether a sample of another replica fits between those of this counter. */
 function isOnCounter<T>(math: Arithmetic<T>, columns: SampleColumns, { timeMs, value }: Side<T>): boolean {
   const next = firstAtOrBeyond(columns.times, 0, columns.length, timeMs)
-  const [earlier, later] = [math.at(columns, columns.times[next] === timeMs ? next : next - 1), math.at(columns, next)]
+  const earlier = math.at(columns, columns.times[next] === timeMs ? next : next - 1)
+  const later = math.at(columns, next)
   if (earlier === null || later === null) return true
-  const [isAfterEarlier, isBeforeLater] = [!math.falls(value, earlier), !math.falls(later, value)]
+  const isAfterEarlier = !math.falls(value, earlier)
+  const isBeforeLater = !math.falls(later, value)
   return math.falls(later, earlier) ? isAfterEarlier || isBeforeLater : isAfterEarlier && isBeforeLater
 }
 
@@ -137,7 +141,8 @@ function growthBetween<T>(math: Arithmetic<T>, columns: SampleColumns, startMs: 
   const { times, length } = columns
   let growth: T | null = null
   for (let i = firstAfter(times, 1, length, startMs); i < length && times[i - 1]! < endMs; i++) {
-    const [value, previous] = [math.at(columns, i), math.at(columns, i - 1)]
+    const value = math.at(columns, i)
+    const previous = math.at(columns, i - 1)
     if (value === null || previous === null) return null
     const share = (Math.min(endMs, times[i]!) - Math.max(startMs, times[i - 1]!)) / (times[i]! - times[i - 1]!)
     const part = math.times(growthOf(math, value, previous), share)
@@ -153,7 +158,8 @@ function growthWithoutOverlap<T>(math: Arithmetic<T>, last: Side<T>, first: Side
   const { columns } = isAfter ? first : last
   if (columns.length < 2) return math.falls(first.value, last.value) ? math.times(first.value, 0) : null
   const index = isAfter ? 1 : columns.length - 1
-  const [startMs, endMs] = [columns.times[index - 1]!, columns.times[index]!]
+  const startMs = columns.times[index - 1]!
+  const endMs = columns.times[index]!
   const nearby = growthBetween(math, columns, startMs, endMs)
   if (nearby === null) return null
   const expected = math.times(nearby, gapMs / (endMs - startMs))

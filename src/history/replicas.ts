@@ -38,7 +38,8 @@ const surplusMin = 2
 export function isGapless({ columns, resolutions }: Points, { startMs, endMs }: TimeRange): boolean {
   const { times, values, length } = columns
   if (resolutions !== null || length < 2) return false
-  let [shortest, longest] = [Infinity, 0]
+  let shortest = Infinity
+  let longest = 0
   for (let i = 1; i < length; i++) {
     const distance = times[i]! - times[i - 1]!
     if (distance < shortest) shortest = distance
@@ -237,7 +238,8 @@ function thinWindows(preferred: Points, other: Points): Uint8Array | null {
   const isThin = new Uint8Array(preferred.columns.length)
   for (const { columns, resolutions } of [preferred, other]) {
     if (resolutions === null) continue
-    const [own, theirs] = [new WindowCounter(preferred), new WindowCounter(other)]
+    const own = new WindowCounter(preferred)
+    const theirs = new WindowCounter(other)
     for (let i = 0; i < columns.length; i++) {
       const resolutionMs = resolutions[i]!
       if (resolutionMs === 0) continue

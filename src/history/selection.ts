@@ -149,16 +149,19 @@ export class Selection {
   #plan(all: readonly Series[], from: number, localsMax: number, buffers: readonly FetchedChunks[]): Piece[][] {
     buffers.forEach((chunks) => chunks.clear())
     const planned: Piece[][] = []
-    let [bytes, locals] = [0, 0]
+    let bytes = 0
+    let locals = 0
     for (let i = from; i < all.length && bytes < this.#batchBytes && locals < localsMax && planned.length < batchSeriesMax; i++) {
       const { entries, isLocal } = all[i]!
       const pieces: Piece[] = []
       for (let e = 0; e < entries.length; e += 3) {
         const index = entries[e]!
-        const [part, chunks] = [this.parts[index]!, buffers[index]!]
+        const part = this.parts[index]!
+        const chunks = buffers[index]!
         if (part.failure !== null) continue
         const { length: first, sizeBytes } = chunks
-        const [block, ref] = [this.#blocks[index]!, entries[e + 1]!]
+        const block = this.#blocks[index]!
+        const ref = entries[e + 1]!
         chunks.add(block.entry(ref), part)
         bytes += chunks.sizeBytes - sizeBytes
         const piece = pieceOf(part, entries[e + 2]!, chunks, first, chunks.length)

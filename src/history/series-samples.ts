@@ -154,7 +154,8 @@ function withoutMarkers(runs: readonly Run[]): Run[] {
   for (const replica of new Set(runs.map((run) => run.replica))) removeMarkers(replica)
   return ranges.flatMap(({ replica, fromMs, toMs }) => {
     const { times, length } = replica.columns
-    const [from, to] = [firstAtOrBeyond(times, 0, length, fromMs), firstAfter(times, 0, length, toMs)]
+    const from = firstAtOrBeyond(times, 0, length, fromMs)
+    const to = firstAfter(times, 0, length, toMs)
     return from < to ? [{ replica, from, to }] : []
   })
 }

@@ -41,7 +41,8 @@ export function blocksBySource(blocks: readonly HistoryBlock[], damaged: readonl
     const readable = good.get(labels) ?? []
     const lost = (bad.get(labels) ?? []).filter(({ block }) => !isReplaced(block, readable))
     const all = [...readable, ...lost.map(({ block }) => block)]
-    const [startMs, endMs] = [smallest(all.map(({ minTime }) => minTime)), largest(all.map(({ maxTime }) => maxTime - 1))]
+    const startMs = smallest(all.map(({ minTime }) => minTime))
+    const endMs = largest(all.map(({ maxTime }) => maxTime - 1))
     return { labels, startMs, endMs, blocks: readable, damaged: lost }
   })
 }
@@ -95,7 +96,8 @@ export function matchersFor({ kind, labels, group }: Source, matchers: readonly 
 export function isReadByRule(labels: Labels, matchers: readonly CompiledMatcher[], identity: HistoryIdentity): boolean {
   const own = identity.externalLabels
   const asks = (matcher: CompiledMatcher): boolean => {
-    const [value, ownValue] = [labelValue(labels, matcher.name), labelValue(own, matcher.name)]
+    const value = labelValue(labels, matcher.name)
+    const ownValue = labelValue(own, matcher.name)
     return value !== '' && value !== ownValue && matcher.matches(value) && !(matcher.matches('') && matcher.matches(ownValue))
   }
   // Thanos' compactor may merge the blocks of replicas, and then removes their replica labels

@@ -36,7 +36,8 @@ export class WindowDifference {
 
   /** Returns the samples of the next local series that the bucket lacks. Throws as the bucket does. */
   async added(labels: Labels, chunks: readonly ChunkData[]): Promise<readonly ChunkData[]> {
-    const [local, added] = [this.#local, this.#added]
+    const local = this.#local
+    const added = this.#added
     let isKnown: Uint8Array | null = null
     for (const cursor of this.#cursors) {
       if (cursor.current === undefined) await this.#advance(cursor)
@@ -115,7 +116,8 @@ export async function* seriesOf(
 ): AsyncGenerator<BucketSeries, void> {
   const { resolutionMs } = part.block
   const deleted = deletedIn(part.block, deletions)
-  const [signal, samples] = [new Cancel(), new SampleColumns()]
+  const signal = new Cancel()
+  const samples = new SampleColumns()
   const block = await open(part.block)
   try {
     const refs: number[] = []

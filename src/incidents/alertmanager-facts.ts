@@ -47,7 +47,8 @@ export class AlertmanagerFacts {
       entries.add(entry)
       const end = endOf(alert)
       if (end === null ? mustReopen(entry, alert) : mustEnd(entry, end)) setEnd(store, entry, end)
-      const [addedLabels, firedMs] = [addedLabelsOf(alert), firedMsOf(alert)]
+      const addedLabels = addedLabelsOf(alert)
+      const firedMs = firedMsOf(alert)
       // The other server of an HA pair may report an earlier start
       const isEarlier = entry.firedMs === null || (alert.origin === undefined && firedMs < entry.firedMs)
       if (isEarlier) amend(store, entry, () => ({ firedMs }))
@@ -135,7 +136,8 @@ export class AlertmanagerFacts {
   /** Creates the incident if it is new, or if the facts of the node that evaluates its rule have yet to arrive. */
   #incidentOf(alert: Alert): IndexEntry | undefined {
     const { store, tenantLabel } = this.#deps
-    const [{ origin, identity }, firedMs] = [alert, firedMsOf(alert)]
+    const { origin, identity } = alert
+    const firedMs = firedMsOf(alert)
     const labels = origin?.labels ?? identity.labels
     const source = origin === undefined ? 'posted' : 'rule'
     const hash = hashOfLabels(labels)
@@ -151,7 +153,8 @@ export class AlertmanagerFacts {
       generatorUrl: origin === undefined && alert.generatorUrl.length <= urlCharactersMax ? alert.generatorUrl : '',
       rule: null,
     }
-    const [tenant, status] = [labelValue(labels, tenantLabel()), nextStatus(undefined, endOf(alert))]
+    const tenant = labelValue(labels, tenantLabel())
+    const status = nextStatus(undefined, endOf(alert))
     return store.put({ labels, startMs, source, tenant, firedMs, status, details, ...withoutEvents }, 'own')
   }
 

@@ -95,7 +95,8 @@ export class DeploymentRecorder {
   *#record(entries: readonly IndexEntry[], found: readonly RecordedDeployment[]): Steps {
     for (const entry of entries) {
       yield
-      const [ranges, { tenant }] = [rangesAround(entry), entry.traits]
+      const ranges = rangesAround(entry)
+      const { tenant } = entry.traits
       const around = found
         .filter(({ atMs }) => ranges.some(({ startMs, endMs }) => atMs >= startMs && atMs <= endMs))
         .filter(({ labels }) => tenant === '' || labelValue(labels, this.#tenantLabel()) === tenant)

@@ -62,7 +62,9 @@ const totalSize = (entries: readonly IndexEntry[]): number => entries.reduce((su
 /** Cuts the largest groups down to the same size, so that `excess` is freed. Returns these groups, each with its part of the excess. */
 function largest(groups: ReadonlyMap<string, IndexEntry[]>, excess: number): (readonly [string, IndexEntry[], number])[] {
   const sized = Array.from(groups, ([key, entries]) => ({ key, entries, size: totalSize(entries) })).sort((a, b) => b.size - a.size)
-  let [count, sum, level] = [0, 0, -Infinity]
+  let count = 0
+  let sum = 0
+  let level = -Infinity
   while (count < sized.length && sized[count]!.size > level) level = ((sum += sized[count++]!.size) - excess) / count
   return sized.slice(0, count).map(({ key, entries, size }) => [key, entries, size - level])
 }

@@ -65,7 +65,8 @@ export async function incidentsFromSamples(
   const namesWith = (isCut: (run: Run) => boolean): string[] => [
     ...new Set([...alerts.values()].filter((alert) => inRange(alert).some(isCut)).map(({ labels }) => labelValue(labels, 'alertname'))),
   ]
-  let [fromMs, toMs] = [Math.max(oldestMs, range.startMs - gapMs), Math.min(newestMs, range.endMs + gapMs)]
+  let fromMs = Math.max(oldestMs, range.startMs - gapMs)
+  let toMs = Math.min(newestMs, range.endMs + gapMs)
   if (fromMs > toMs) return []
   // Samples are usually kept for a much shorter time than incidents, so the pieces grow where there are none
   for (let [atMs, lengthMs] = [toMs, pieceMs]; atMs >= fromMs;) {
@@ -87,7 +88,8 @@ function addRuns({ labels, times, values }: RawSeries, gapMs: number, runs: Run[
   const isFiring = labelValue(labels, 'alertstate') === 'firing'
   let run: Run | null = null
   for (let i = 0; i < times.length; i++) {
-    const [atMs, isMarker] = [times[i]!, isStaleAt(bits, i)]
+    const atMs = times[i]!
+    const isMarker = isStaleAt(bits, i)
     if (run === null || run.endMs !== null || atMs - run.lastMs > gapMs)
       runs.push((run = { startMs: atMs, firedMs: isFiring && !isMarker ? atMs : null, lastMs: -Infinity, endMs: null }))
     if (isMarker) run.endMs = atMs

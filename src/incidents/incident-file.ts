@@ -29,7 +29,8 @@ export class IncidentFile {
     const file = (this.#file ??= this.#disk.open(this.#path, 'append'))
     const size = file.size()
     const piece = new Uint8Array(Math.min(size, pieceBytes + frameBytesMax))
-    let [intactBytes, end] = [0, 0]
+    let intactBytes = 0
+    let end = 0
     for (let start = 0; start < size; start = Math.max(end, start + pieceBytes)) {
       for (const { frame, offset } of framesIn(piece.subarray(0, file.read(piece, start)), pieceBytes)) {
         take(frame, start + offset)
@@ -55,7 +56,8 @@ export class IncidentFile {
       this.#file = this.#disk.open(this.#path, 'append')
       this.#isNameDurable = false
     }
-    const [offset, bytes] = [this.bytes, Buffer.concat(frames)]
+    const offset = this.bytes
+    const bytes = Buffer.concat(frames)
     await this.#file.writeSynced([bytes], offset)
     if (!this.#isNameDurable) await this.#disk.syncNames(directoryOf(this.#path))
     this.#isNameDurable = true
@@ -68,7 +70,8 @@ export class IncidentFile {
    * @param onReplaced is called at the moment from which offsets refer to the new file.
    */
   async replace(frames: Iterable<Uint8Array>, onReplaced: () => void): Promise<void> {
-    const [path, before] = [this.#path, this.#file]
+    const path = this.#path
+    const before = this.#file
     let end = 0
     this.#file = await replaceFileAsync(this.#disk, { path, draft: `${path}.new`, staysOpen: true }, async (file) => {
       for (const parts of byteBatches(frames, batchBytes)) {

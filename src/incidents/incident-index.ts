@@ -109,7 +109,10 @@ export class IncidentIndex {
   /** Adds an incident, or updates its entry. */
   set(record: IncidentRecord, frame: Uint8Array, hash = hashOfTexts(record.labels)): IndexEntry {
     const { startMs, firedMs } = record
-    const [endMs, traits, checksum, bytes] = [record.status.end?.atMs ?? null, this.#traitsOf(record), checksumOf(frame), frame.length]
+    const endMs = record.status.end?.atMs ?? null
+    const traits = this.#traitsOf(record)
+    const checksum = checksumOf(frame)
+    const bytes = frame.length
     let entry = this.find(hash, startMs)
     if (entry === undefined) {
       const bucket = this.#buckets[bucketOf(hash)]!
@@ -171,7 +174,8 @@ export function traitsOf(record: IncidentRecord): Traits {
 
 /** Of the first entry that starts at this time or later. */
 function positionOf(entries: readonly IndexEntry[], startMs: number): number {
-  let [low, high] = [0, entries.length]
+  let low = 0
+  let high = entries.length
   while (low < high) {
     const middle = (low + high) >> 1
     if (entries[middle]!.startMs < startMs) low = middle + 1

@@ -37,7 +37,8 @@ export function keptAnnotations(annotations: Labels): Labels {
   const kept: string[] = []
   const count = annotations.length / 2
   for (let i = 0, room = annotationsCharactersMax; i < count && room > 0; i++) {
-    const [name, text] = [annotations[2 * i]!, annotations[2 * i + 1]!]
+    const name = annotations[2 * i]!
+    const text = annotations[2 * i + 1]!
     // The later annotations keep room for a sentence each
     const charactersMax = Math.min(annotationCharactersMax, Math.max(200, room - 200 * (count - 1 - i)))
     kept.push(shortened(name, 200), shortened(text, charactersMax))

@@ -163,7 +163,8 @@ export class IncidentStore {
    * have few, or without tenants for such rules, so that no flood keeps them out.
    */
   #hasRoomFor({ traits: { tenant, name }, endMs }: Evictable): boolean {
-    const [{ sizeMax }, { index }] = [this.options, this]
+    const { sizeMax } = this.options
+    const { index } = this
     if (endMs !== null) return true
     if (index.activeSize < sizeMax / 2) return index.activeSizeOf(tenant, name) < sizeMax / 4
     return (

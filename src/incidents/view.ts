@@ -80,7 +80,9 @@ function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, un
   )
   return [...bySilence].flatMap(([silenceId, versions]): IncidentEvent[] => {
     const last = versions.reduce((a, b) => (b.updatedMs > a.updatedMs ? b : a))
-    const [{ atMs }, { untilMs }, { name, note }] = [versions[0]!, last, textsOf(last, scope)]
+    const { atMs } = versions[0]!
+    const { untilMs } = last
+    const { name, note } = textsOf(last, scope)
     const begin: IncidentEvent =
       last.kind === 'silenced'
         ? { kind: 'silenced', atMs, silenceId, createdBy: name, comment: note, untilMs }

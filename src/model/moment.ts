@@ -30,7 +30,8 @@ export function parseMoment(text: string): Moment | null {
   const match = rfc3339.exec(text)
   if (match === null) return null
   const [year, month, day, hour, minute, second] = match.slice(1, 7).map(Number) as [number, number, number, number, number, number]
-  const [zoneHours, zoneMinutes] = [Number(match[10] ?? 0), Number(match[11] ?? 0)]
+  const zoneHours = Number(match[10] ?? 0)
+  const zoneMinutes = Number(match[11] ?? 0)
   if (month < 1 || month > 12 || day < 1 || day > daysInMonth(year, month)) return null
   if (hour > 23 || minute > 59 || second > 59 || zoneHours > 23 || zoneMinutes > 59) return null
   const fraction = Number((match[7] ?? '').slice(0, 9).padEnd(9, '0'))

@@ -155,7 +155,8 @@ export function limitSection(own: Limits, spec: PrometheusSpec): Section {
 
 /** The lower of a size and the enforced one; 0 means no limit. An invalid size is kept, so that it is reported. */
 function bodySizeLimit(own: string | undefined, spec: PrometheusSpec): string {
-  const [size, most] = [own ?? '', spec.enforcedBodySizeLimit ?? '']
+  const size = own ?? ''
+  const most = spec.enforcedBodySizeLimit ?? ''
   return size === '' || limitBytes(size) > limitBytes(most) ? most : size
 }
 

@@ -20,7 +20,8 @@ const marginMsMax = 30_000
 
 const time = { ...rowTime, storesFrom: 1, lag: 4 } as const
 /** Bits of `word.flags`: the replica's newest sample is a staleness marker. */
-const [activeEnded, standbyEnded] = [1, 2]
+const activeEnded = 1
+const standbyEnded = 2
 
 /** Must be called for every sample of a replica, in the order of the log. */
 export function judgeWithoutElection(rows: PairRows, series: number, replica: number, timeMs: number, isMarker: boolean): Verdict {

@@ -26,7 +26,8 @@ export type SavedPairRows = Readonly<{ series: Uint32Array; rows: Uint8Array }>
 export const rowTime = { newest: 0, active: 2, standby: 3 } as const
 /** Indexes into a row as 32-bit words. */
 export const word = { active: 10, standby: 11, step: 12, flags: 13 } as const
-export const [rowTimes, rowWords] = [7, 14]
+export const rowTimes = 7
+export const rowWords = 14
 const rowBytes = 56
 
 export class PairRows {

@@ -341,7 +341,8 @@ export class Evaluation {
       case 'negate':
         return { kind: 'scalar', values: this.#scalar(node.of, stats).map((x) => -x) }
       case 'binary': {
-        const [left, right] = [this.#scalar(node.left, stats), this.#scalar(node.right, stats)]
+        const left = this.#scalar(node.left, stats)
+        const right = this.#scalar(node.right, stats)
         const operate = scalarOperation(node.op)
         return { kind: 'scalar', values: left.map((x, k) => operate(x, right[k]!)) }
       }

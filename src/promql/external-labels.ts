@@ -131,7 +131,8 @@ function storedMatcher(matcher: Matcher, own: string | undefined): Matcher[] {
   if (own === undefined) return [matcher]
   const { name, kind, value } = matcher
   const compiled = compileMatcher(matcher)
-  const [isOwn, isAbsent] = [compiled.matches(own), compiled.matches('')]
+  const isOwn = compiled.matches(own)
+  const isAbsent = compiled.matches('')
   if (isOwn === isAbsent) return [matcher]
   if (isAbsent) return [matcher, { name, kind: '!=', value: '' }]
   if (!compiled.isNegative) return [{ name, kind: '=~', value: `(?:${kind === '=' ? escapeRegex(value) : value})|` }]

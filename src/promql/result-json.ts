@@ -197,7 +197,8 @@ function writeFloats({ steps, values, presence }: Vector, base: number, openings
  * Returns whether the row has histograms.
  */
 function writeColumn({ steps, values, presence }: Cells, base: number, out: JsonBytes): boolean {
-  let [hasFloat, hasHistogram] = [false, false]
+  let hasFloat = false
+  let hasHistogram = false
   for (let k = 0; k < steps; k++) {
     if (presence[base + k] === floatSample) hasFloat = true
     else if (presence[base + k] !== absent) hasHistogram = true

@@ -52,7 +52,8 @@ export class Persistence {
   async open(): Promise<void> {
     const { disk, path, logger } = this.#deps
     const contentOf = (file: string): Uint8Array => (disk.exists(file) ? disk.read(file) : new Uint8Array(0))
-    const [stored, changes] = [contentOf(path), contentOf(`${path}.journal`)]
+    const stored = contentOf(path)
+    const changes = contentOf(`${path}.journal`)
     try {
       if (stored.length > 0) this.#load(stored)
     } catch (thrown) {

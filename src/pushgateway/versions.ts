@@ -54,7 +54,8 @@ export function versionsAfter(before: GroupVersions, change: GroupChange, nowMs:
 }
 
 function mergeVersions(own: GroupVersions, other: Omit<GroupVersions, 'labels'>): GroupVersions {
-  const [replaced, deleted] = [Math.max(own.replaced, other.replaced), Math.max(own.deleted, other.deleted)]
+  const replaced = Math.max(own.replaced, other.replaced)
+  const deleted = Math.max(own.deleted, other.deleted)
   const newest = new Map(own.names)
   for (const [name, version] of other.names) newest.set(name, Math.max(version, newest.get(name) ?? 0))
   const names = [...newest].filter(([name, version]) => version >= (name === pushFailureName ? deleted : replaced))

@@ -45,7 +45,8 @@ const mirrored: Readonly<Record<string, string>> = { '>': '<', '<': '>', '>=': '
 function comparisonOf(expr: Expr): QueryParts['comparison'] {
   if (expr.kind === 'paren') return comparisonOf(expr.expr)
   if (expr.kind !== 'binary' || expr.returnBool || !(expr.op in mirrored)) return null
-  const [left, right] = [numberOf(expr.left), numberOf(expr.right)]
+  const left = numberOf(expr.left)
+  const right = numberOf(expr.right)
   if (right !== null && left === null) return { text: printExpr(expr.left), operator: expr.op, threshold: right }
   if (left !== null && right === null) return { text: printExpr(expr.right), operator: mirrored[expr.op]!, threshold: left }
   return null
@@ -60,7 +61,8 @@ function numberOf(expr: Expr): number | null {
     return value === null ? null : expr.op === '-' ? -value : value
   }
   if (expr.kind !== 'binary') return null
-  const [left, right] = [numberOf(expr.left), numberOf(expr.right)]
+  const left = numberOf(expr.left)
+  const right = numberOf(expr.right)
   if (left === null || right === null) return null
   // For thresholds such as 5 * 1024 ^ 3
   const calculated: Readonly<Record<string, number>> = {

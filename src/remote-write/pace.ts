@@ -30,7 +30,8 @@ const leadMs = 2 * spanMs
 const patienceMs = 240_000
 assert(spanMs + patienceMs < leadMs, 'new samples must not wait for a shard that has failed')
 /** How far a trial may begin ahead of a shard without progress. Only a sender that has left that shard behind gets `leftBehindMs` ahead. */
-const [trialLeadMs, leftBehindMs] = [2 * leadMs + spanMs, 3 * leadMs]
+const trialLeadMs = 2 * leadMs + spanMs
+const leftBehindMs = 3 * leadMs
 assert(leftBehindMs + spanMs < receiverBoundMs, 'a trial must not make the receiver refuse the backlog of others')
 /** Without a backlog, a record is sent within this time after `batch_send_deadline`. */
 const sendMsMax = 30_000

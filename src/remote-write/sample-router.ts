@@ -123,7 +123,9 @@ export class SampleRouter {
     const { oldestMs } = filter
     const at = this.#at
     let newestMs = -Infinity
-    let [tooOld, dropped, unknown] = [0, 0, 0]
+    let tooOld = 0
+    let dropped = 0
+    let unknown = 0
     for (let i = from; i < to; i++, position++) {
       const one = (known[refs[i]!] ?? 0) - 1
       if (one < 0) {

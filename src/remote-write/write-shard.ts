@@ -57,11 +57,14 @@ type Draft = { readonly builder: WriteRequestBuilder; counts: Record<SampleKind,
  * grows by each sample that is accepted, up to `splitsMax`. That for samples in order also grows by `splitsPerBatch`. The others start
  * small, because many receivers accept no old or late sample at all.
  */
-const [splitsMax, splitsPerBatch, lateSplitsAtStart] = [8_192, 8, 32]
+const splitsMax = 8_192
+const splitsPerBatch = 8
+const lateSplitsAtStart = 32
 /** The statuses with which receivers refuse samples. Thanos uses the second. */
 const sampleRefusals = [400, 409]
 /** A write shard that is ahead checks again after a tenth of the time that it has waited, within these bounds. */
-const [paceCheckMsMin, paceCheckMsMax] = [50, 5_000]
+const paceCheckMsMin = 50
+const paceCheckMsMax = 5_000
 
 export type WriteShardDependencies = Readonly<{
   options: RemoteWriteOptions

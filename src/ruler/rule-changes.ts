@@ -29,6 +29,7 @@ export function changedFields(
 }
 
 function changedPairs(key: string, before: RulePairs, after: RulePairs): KeyPath[] {
-  const [old, now] = [new Map(labelPairs(before)), new Map(labelPairs(after))]
+  const old = new Map(labelPairs(before))
+  const now = new Map(labelPairs(after))
   return [...new Set([...old.keys(), ...now.keys()])].filter((name) => old.get(name) !== now.get(name)).map((name) => [key, name])
 }

@@ -89,7 +89,9 @@ export class SavedGroups {
     const { owner: tenant, text, version, conflict = '' } = document
     const [namespace = '', name = ''] = splitName(document.name)
     const saved = { tenant, namespace, version }
-    const [checks, scopeLabel, checked] = [this.#checks, this.#scopeLabel, this.#saving.get(text)]
+    const checks = this.#checks
+    const scopeLabel = this.#scopeLabel
+    const checked = this.#saving.get(text)
     const { group, printed, problems } = checked?.checks === checks ? checked : await this.inSlices(parseRuleGroup(text, name, checks))
     const lacksLabel = tenant !== '' && scopeLabel === ''
     const problem = lacksLabel

@@ -65,7 +65,8 @@ export class GroupRecords {
   }
 
   #load(rule: Rule): void {
-    const [address, saved] = [this.#addresses!.ofRules.get(rule)!, this.#saved.get(rule)]
+    const address = this.#addresses!.ofRules.get(rule)!
+    const saved = this.#saved.get(rule)
     const entry = this.#environment.store!.records.find(address, this.#idOf(rule))
     if (entry === undefined || entry === saved?.entry) return
     const record = unpackRecord(entry.body)
@@ -107,7 +108,9 @@ export class GroupRecords {
   }
 
   #recordIncidents(rule: Rule): void {
-    const [{ alerting, query: expr }, record, incidents] = [rule, this.#saved.get(rule)?.entry, this.#environment.store?.incidents]
+    const { alerting, query: expr } = rule
+    const record = this.#saved.get(rule)?.entry
+    const incidents = this.#environment.store?.incidents
     if (alerting === null || record === undefined || this.#isClosed) return
     const { name: group, file } = this.#group
     incidents?.evaluated({

@@ -23,7 +23,8 @@ export class GroupWarmUp {
   }
 
   effectOn(rule: Rule, slotMs: number): Pick<AlertEvaluation, 'keepsBeforeMs' | 'mayBeOutdated'> {
-    const [warmUp, offsetMs] = [this.at(slotMs), this.#group.queryOffsetMs()]
+    const warmUp = this.at(slotMs)
+    const offsetMs = this.#group.queryOffsetMs()
     const resumedMs = (warmUp?.downtime.endMs ?? -Infinity) + offsetMs
     const beforeMs = Math.max(resumedMs, slotMs <= this.#recoveredMs(rule) ? rule.lackedMs + 1 : -Infinity)
     return {
@@ -64,7 +65,8 @@ export class GroupWarmUp {
    * its next one. That is decided once, late in the warm-up, when there are new scrapes to read. Never rejects.
    */
   async hasMissed(lastSlotMs: number, signal: AbortSignal): Promise<boolean> {
-    const [{ selectLast, nowMs }, { rules, intervalMs, queryOffsetMs }] = [this.#environment, this.#group]
+    const { selectLast, nowMs } = this.#environment
+    const { rules, intervalMs, queryOffsetMs } = this.#group
     const warmUp = this.at(nowMs())
     if (warmUp === null || warmUp.untilMs === this.#decidedMs) return false
     const range = { sinceMs: lastSlotMs - queryOffsetMs(), untilMs: nowMs() - queryOffsetMs() }

@@ -25,7 +25,8 @@ export function writtenMatchers({ options, labels }: Pick<Rule, 'options' | 'lab
   const isAlert = options.kind === 'alert'
   const matchers = [equals(metricNameLabel, metric), ...(isAlert ? [equals('alertname', options.name)] : [])]
   for (let i = 0; i < labels.length; i += 2) {
-    const [name, value] = [labels[i]!, labels[i + 1]!]
+    const name = labels[i]!
+    const value = labels[i + 1]!
     if (!metadataLabels.has(name) && !(isAlert && (name === 'alertname' || value.includes('{{')))) matchers.push(equals(name, value))
   }
   return matchers
@@ -41,7 +42,8 @@ export async function endLeftSeries(rule: Rule, left: ReadonlySet<number>, evalu
   const later = new Set<number>()
   for (const metric of rule.alerting === null ? [rule.options.name] : ['ALERTS', 'ALERTS_FOR_STATE']) {
     // While this node makes up for missed slots, the last sample may be in a later one
-    const [startMs, endMs] = [sampleMs - resolvedRetentionMs, sampleMs + resolvedRetentionMs]
+    const startMs = sampleMs - resolvedRetentionMs
+    const endMs = sampleMs + resolvedRetentionMs
     const { labels, times, values, lacks } = await select(writtenMatchers(rule, metric), startMs, endMs, signal)
     if (lacks !== undefined) return new Set(left)
     const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)

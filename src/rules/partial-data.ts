@@ -60,7 +60,8 @@ function ofAggregate({ op, expr }: Aggregate): Known {
 }
 
 function ofBinary({ op, left, right, returnBool, matching }: Binary): Known {
-  const [one, other] = [knownOf(left), knownOf(right)]
+  const one = knownOf(left)
+  const other = knownOf(right)
   if (one === 'unsure' || other === 'unsure' || op === 'or' || op === 'unless') return 'unsure'
   if (matching !== null && (matching.fillLeft !== null || matching.fillRight !== null)) return 'unsure'
   if (op === 'and') return one

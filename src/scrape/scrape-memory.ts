@@ -17,7 +17,8 @@ const cost = { byte: 2.5, line: 100, keyedSeries: 500 } as const
 /** The memory that a target and the appender keep for a refused series. */
 const refusedSeriesBytes = 60
 const sampleLength = 32
-const [lineFeed, hash] = [10, 35]
+const lineFeed = 10
+const hash = 35
 
 export class ScrapeMemory {
   readonly #budget: MemoryBudget

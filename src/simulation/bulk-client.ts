@@ -220,13 +220,15 @@ const printValue = (value: number | Histogram): string => printSum([value])
 
 /** Adds floats or histograms without the code of the server. The text does not depend on how buckets are divided into spans. */
 function printSum(values: readonly (number | Histogram)[]): string {
-  let [sum, count] = [0, 0]
+  let sum = 0
+  let count = 0
   const buckets: number[] = []
   for (const value of values) {
     sum += typeof value === 'number' ? value : value.sum
     if (typeof value === 'number') continue
     count += value.count
-    let [index, at] = [0, 0]
+    let index = 0
+    let at = 0
     for (const { offset, length } of value.positiveSpans)
       for (const end = (index += offset) + length; index < end; index++)
         buckets[index] = (buckets[index] ?? 0) + value.positiveBuckets[at++]!

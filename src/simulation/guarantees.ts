@@ -171,7 +171,8 @@ function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan
     }
     const times = [wallMs + startMs, ...[...up.times].filter((timeMs) => timeMs > wallMs + startMs), endMs]
     for (let i = 1; i < times.length; i++) {
-      const [fromMs, toMs] = [times[i - 1]! - wallMs, times[i]! - wallMs]
+      const fromMs = times[i - 1]! - wallMs
+      const toMs = times[i]! - wallMs
       if (toMs > scrapedUntilMs(plan, fromMs) + clockStepMs)
         report(
           `${host} was not scraped between ${(times[i - 1]! - wallMs) / 1000} and ${(times[i]! - wallMs) / 1000}`,

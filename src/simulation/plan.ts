@@ -216,7 +216,8 @@ export function machinesPlan(seed: number): HivePlan {
 /** A plan in which all NATS servers are down for an hour, and two hosts fail meanwhile. */
 export function natsAwayPlan(seed: number): HivePlan {
   const plan = planOf(seed, 1)
-  const [atMs, forMs] = [firstFaultMs, 3_600_000]
+  const atMs = firstFaultMs
+  const forMs = 3_600_000
   return {
     ...plan,
     faults: [{ kind: 'NATS is away', atMs, forMs, who: '', other: '', shard: 0, degree: 0 }],

@@ -35,7 +35,9 @@ const levelsMax = 128
  * @throws RangeError if the text is nested too deeply.
  */
 export function* firstDocument(text: string, lexemesPerStep = 1_000): Steps<FirstDocument | null> {
-  const [parser, composer, lists] = [new Parser(), new Composer(options), new ComposedLists()]
+  const parser = new Parser()
+  const composer = new Composer(options)
+  const lists = new ComposedLists()
   const documents: Document.Parsed[] = []
   // The items of a list would lack the prefixes that %TAG defines
   let mayDivide = true

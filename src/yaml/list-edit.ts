@@ -78,7 +78,8 @@ function copyValue(from: YAMLMap, to: YAMLMap, path: KeyPath): void {
   const parent = path.slice(0, -1)
   // A key without a value, such as `labels:`, is not a map yet
   if (parent.length > 0 && !isMap(to.getIn(parent))) to.deleteIn(parent)
-  const [value, before] = [from.getIn(path, true), to.getIn(path, true)]
+  const value = from.getIn(path, true)
+  const before = to.getIn(path, true)
   if (isNode(value) && isNode(before)) value.comment ??= before.comment ?? null
   // A new key is copied as a node, so that it keeps its quotes
   const siblings = parent.length === 0 ? from : from.getIn(parent)

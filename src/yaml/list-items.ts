@@ -22,7 +22,8 @@ export function* listItems({ text, isSimple }: StrictYaml, key: string): Steps<r
     indentation.test(text)
     const at = indentation.lastIndex
     if (at === end || '#\r\n'.includes(text[at]!)) continue
-    const [column, last] = [at - start, items.at(-1)]
+    const column = at - start
+    const last = items.at(-1)
     if (last !== undefined && column > last.column) last.end = end
     else if (column === (last?.column ?? column) && /^-[ \r\n]/.test(text.slice(at, at + 2))) items.push({ start, end, column })
     // Anything but the next key is left to the parser

@@ -19,7 +19,8 @@ const variants = [
   { name: 'a tenant', token: 'shop' },
   ...(process.env.BASELINE ? [{ name: 'baseline', launcher: process.env.BASELINE }] : []),
 ]
-const [warmRounds, rounds] = [8, 24]
+const warmRounds = 8
+const rounds = 24
 
 it.runIf(process.env.BENCH)('costs of access control', { timeout: 1_200_000 }, async () => {
   const agent = new Agent({ keepAlive: true })

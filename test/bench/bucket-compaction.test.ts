@@ -19,7 +19,8 @@ import { freePort, installed, temporaryDirectory } from '../support/processes.ts
 const isLarge = process.env['BENCH'] === '1'
 const series = Number(process.env['BENCH_SERIES'] ?? (isLarge ? 10_000 : 3))
 const thanos = process.env['THANOS'] ?? 'thanos'
-const [disk, clock] = [nodeDisk(), nodeClock()]
+const disk = nodeDisk()
+const clock = nodeClock()
 
 async function ownSeconds(bucket: string, directory: string): Promise<number> {
   // As the blocks of a retired server, all are downsampled. Its own newest ones a server would leave for later, unlike Thanos

@@ -21,7 +21,9 @@ const openEveryMs = 10_000
 const connectionsOfClient = 6
 const scrapeSeconds = 10
 /** Graphs show half an hour, which is sent by remote write first. */
-const [graphSeconds, stepSeconds, pastIntervalSeconds] = [1_800, 15, 30]
+const graphSeconds = 1_800
+const stepSeconds = 15
+const pastIntervalSeconds = 30
 const names = 'k8s-resources-cluster k8s-resources-namespace k8s-resources-pod cluster-total namespace-by-pod pod-total nodes kubelet'
 
 /** Panels that need recording rules are left out, because VictoriaMetrics evaluates none. */
@@ -63,7 +65,8 @@ async function openDashboard(server, queries) {
 }
 
 async function measure(server) {
-  const [dashboardMs, queryMs] = [[], []]
+  const dashboardMs = []
+  const queryMs = []
   let failed = 0
   const open = async (i: number): Promise<void> => {
     await sleep((i * openEveryMs) / clients)
@@ -96,7 +99,8 @@ it.skipIf(process.env['BENCH'] !== '1')(
     /** The targets that have been scraped; null while the past is written, which newer samples would make out of order. */
     let scraped: Set<number> | null = null
     const exporter = await Exporter.start(({ url }, response) => {
-      const [number, nowMs] = [Number(url.split('=')[1]), Date.now()]
+      const number = Number(url.split('=')[1])
+      const nowMs = Date.now()
       scraped?.add(number)
       const lines = scraped === null ? [] : targets[number].lines.map((line) => `${line.series}${valueAt(line, nowMs)}\n`)
       response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(lines.join(''))

@@ -41,7 +41,8 @@ const otherPrograms = otherBuilds.map(({ name, command }) => withCores(name, com
 async function startServer({ name, command: [file, ...args], isVictoria, isOwn, env }, configOf, more = []) {
   const { path: directory, remove } = temporaryDirectory()
   onTestFinished(remove)
-  const [address, alertmanager] = [await localAddress(), await localAddress()]
+  const address = await localAddress()
+  const alertmanager = await localAddress()
   const config = configOf({ directory, address, alertmanager })
   if (isVictoria && config.rule_files !== undefined) return null
   const [configFile, alertmanagerFile, data] = ['prometheus.yml', 'alertmanager.yml', 'data'].map((one) => join(directory, one))

@@ -36,7 +36,8 @@ const { BENCH, SCALE = 1, MEMORY, QUERIES, DATA, WORKLOADS = '', ROUNDS = 8, IDL
 const [own, ...peers] = comparedServers
 const programs = [...peers, ...[...otherBuilds, own].map((program) => ({ ...program, isPromhive: true }))]
 /** The later figures are medians of the rounds after the warm-up. */
-const [rounds, warmUpRounds] = [Number(ROUNDS), Math.floor(ROUNDS * 0.4)]
+const rounds = Number(ROUNDS)
+const warmUpRounds = Math.floor(ROUNDS * 0.4)
 
 async function start(program, { from, memory }) {
   const flags = program.isVictoria
@@ -51,7 +52,8 @@ async function start(program, { from, memory }) {
 async function load(program, directory, description) {
   const data = join(directory, program.isPromhive ? 'promhive' : program.name)
   if (existsSync(data)) return data
-  const [jobs, draft] = [everydayJobs(description), `${data}-draft`]
+  const jobs = everydayJobs(description)
+  const draft = `${data}-draft`
   rmSync(draft, { recursive: true, force: true })
   if (!program.isVictoria) writeBlocks(draft, jobs, description.endMs, program.isPromhive)
   const server = await start(program, program.isVictoria ? {} : { from: draft })
@@ -90,7 +92,8 @@ function panelsOf(exporterText) {
 
 /** Each gives the requests of a round: the dashboard of the next machine, or the next evaluation of rules. */
 function workloadsOf({ exporterText, endMs }) {
-  const [end, panels] = [endMs / 1_000, panelsOf(exporterText)]
+  const end = endMs / 1_000
+  const panels = panelsOf(exporterText)
   const pathOf = (route, parameters) => `/api/v1/${route}?${new URLSearchParams(parameters)}`
   const dashboard = (seconds, step) => ({
     connections: 6,
@@ -118,14 +121,16 @@ function workloadsOf({ exporterText, endMs }) {
 
 /** Requests gzip, as Grafana does, but decompresses only after the measurement. */
 async function measure(server, paths, connections) {
-  const [responses, queue] = [[], paths.entries()]
+  const responses = []
+  const queue = paths.entries()
   const stopCpu = cpuStopwatch(server.pid)
   const startMs = performance.now()
   const connection = async () => {
     for (const [i, path] of queue) responses[i] = await server.send(path, undefined, { 'Accept-Encoding': 'gzip' })
   }
   await Promise.all(Array.from({ length: connections }, connection))
-  const [wallMs, cpuMs] = [performance.now() - startMs, stopCpu()]
+  const wallMs = performance.now() - startMs
+  const cpuMs = stopCpu()
   const texts = responses.map(({ body, headers }) => String(headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body))
   expect(texts.filter((_, i) => responses[i].status !== 200), server.name).toEqual([]) // prettier-ignore
   expect(texts.filter((text) => text.includes('"value')).length, server.name).toBeGreaterThan(paths.length / 2)
@@ -143,7 +148,8 @@ it.skipIf(BENCH !== '1' || peers.length === 0)(
     onTestFinished(temporary.remove)
     const directory = join(DATA ?? temporary.path, `scale-${SCALE}`)
     const description = await describeData(directory)
-    const [sources, servers] = [[], []]
+    const sources = []
+    const servers = []
     for (const program of programs) sources.push(await load(program, directory, description))
     for (const [i, program] of programs.entries()) servers.push(await start(program, { from: sources[i], memory: MEMORY }))
     await sleep(10_000)
@@ -158,7 +164,8 @@ it.skipIf(BENCH !== '1' || peers.length === 0)(
     reportMemory('at the start')
     for (const [name, { connections, pathsOf }] of Object.entries(workloadsOf(description))) {
       if (!new RegExp(WORKLOADS).test(name)) continue
-      const [cpu, wall] = [servers.map(() => []), servers.map(() => [])]
+      const cpu = servers.map(() => [])
+      const wall = servers.map(() => [])
       for (let round = 0; round < rounds; round++) {
         const paths = pathsOf(round)
         let wanted

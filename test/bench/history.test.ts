@@ -33,7 +33,8 @@ function bucketOf(count: number): Bucket {
       // each tenth block is merged from as many as two weeks have
       const sources = at % 10 === 0 ? Array.from({ length: 168 }, (_, i) => ulidFrom(at * 2 * hour + i, 'source')) : [names[at]!]
       const thanos = { labels: { cluster: 'eu', replica: `replica-${at % 20}` }, downsample: { resolution: 0 }, source: 'sidecar', files }
-      const [minTime, maxTime] = [at * 2 * hour, (at + 1) * 2 * hour]
+      const minTime = at * 2 * hour
+      const maxTime = (at + 1) * 2 * hour
       const stats = { numSamples: 1e9, numSeries: 1e6, numChunks: 1e7 }
       const meta = { ulid: names[at]!, minTime, maxTime, stats, compaction: { level: 1, sources }, version: 1, thanos }
       return new TextEncoder().encode(JSON.stringify(meta))

@@ -91,7 +91,8 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
     // snapshots of what was written follow when it has been quiet for a while
     await new Promise((resolve) => setTimeout(resolve, 35_000))
     const times = async (how: string, asked: readonly Server[]): Promise<number> => {
-      let [sum, busiest] = [0, 0]
+      let sum = 0
+      let busiest = 0
       const ms = (seconds: number): string => (seconds * 1000).toFixed(0)
       for (const [i, [alone, each]] of (await costsOf(lone, asked, nodes)).entries()) {
         const most = Math.max(...each)

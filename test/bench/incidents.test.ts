@@ -10,7 +10,8 @@ import { ServerHome } from '../support/server.ts'
 function fileOf(count: number): Buffer {
   const sinceMs = Date.now() - 89 * 86_400_000
   const frames = Array.from({ length: count }, (_, i) => {
-    const [startMs, instance] = [sinceMs + Math.floor((i / count) * 88 * 86_400_000), `host-${i}.example.org:9100`]
+    const startMs = sinceMs + Math.floor((i / count) * 88 * 86_400_000)
+    const instance = `host-${i}.example.org:9100`
     const labels = { alertname: `Rule${i % 200}`, instance, job: 'node', namespace: `team-${i % 20}`, severity: 'warning' }
     const annotations = ['description', `${instance} has less than 5 % of its disk left, and will be full in four hours.`, 'runbook_url', 'https://runbooks.example.org/node/disk-filling-up'] // prettier-ignore
     const rule = { expr: 'node_filesystem_avail_bytes / node_filesystem_size_bytes < 0.05', forMs: 0, group: 'node', file: 'node.yml', value: '0.04' } // prettier-ignore
@@ -34,7 +35,8 @@ it.skipIf(process.env['BENCH'] !== '1').each([0, 100_000])('%i incidents', { tim
   const cpuMs = async () => Math.round((await server.metric('process_cpu_seconds_total')) * 1000)
   Object.assign(figures, { loadedMs: Math.round(performance.now() - startedMs), cpuMs: await cpuMs() })
   for (const path of ['', '?match[]={namespace="team-3"}', '?receiver=pager&limit=1000', '/summary?timezone=Europe/Berlin']) {
-    const [beforeCpuMs, beforeMs] = [await cpuMs(), performance.now()]
+    const beforeCpuMs = await cpuMs()
+    const beforeMs = performance.now()
     const { data } = await (await fetch(`${server.url}/api/promhive/incidents${path}`)).json()
     figures[path || 'list'] = `${Math.round(performance.now() - beforeMs)} ms, ${(await cpuMs()) - beforeCpuMs} ms of CPU`
     expect(data.total.incidents ?? data.total).toBe(path.includes('team-3') ? count / 20 : count)

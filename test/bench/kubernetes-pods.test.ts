@@ -95,7 +95,8 @@ it.skipIf(process.env['BENCH'] !== '1' || missingPrograms(prometheus))(
       }
       await until(`${name} has found all`, found, 400_000, 500)
       await sleep(6_000)
-      const [startCpu, peak] = [cpuOf(program.pid), mebibytesOf(program.pid, 'VmHWM')]
+      const startCpu = cpuOf(program.pid)
+      const peak = mebibytesOf(program.pid, 'VmHWM')
       let turn = 1
       const endMs = performance.now() + seconds * 1_000
       while (performance.now() < endMs) {

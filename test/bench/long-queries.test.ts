@@ -22,7 +22,9 @@ const { generateBucket, generatedExternalLabels, generatedStartMs, generatedStep
 const isLarge = process.env['BENCH'] === '1'
 const series = isLarge ? 10_000 : 12
 const compares = isLarge && installed(process.env['THANOS'] ?? 'thanos')
-const [minute, hour, day] = [60_000, 3_600_000, 86_400_000]
+const minute = 60_000
+const hour = 3_600_000
+const day = 86_400_000
 const { path, remove } = temporaryDirectory()
 const buckets = { month: process.env['BENCH_BUCKET'] ?? join(path, 'month'), pair: join(path, 'pair') }
 afterAll(remove)
@@ -32,7 +34,8 @@ beforeAll(async () => {
   await generateBucket(buckets.month, { days: 30, series, blockHours: 48 })
   const identity = { externalLabels: labelsFromObject(generatedExternalLabels), replicaLabels: [] }
   const options = { directory: join(path, 'compacting'), cacheBytes: 1e9, listEveryMs: 1e9, identity, maintenance: { compacts: 'on' } }
-  const [disk, clock] = [nodeDisk(), nodeClock()]
+  const disk = nodeDisk()
+  const clock = nodeClock()
   const history = new History(options, { bucket: new DirectoryBucket(disk, buckets.month), disk, clock, logger: silentLogger })
   await history.list()
   while (await history.compact());
@@ -44,7 +47,8 @@ const sampleAt = (i: number, timeMs: number): number => Math.floor((timeMs - gen
 
 /** The growth of a series in (endMs − rangeMs, endMs], extrapolated from its first and last sample there. */
 function increase(i: number, endMs: number, rangeMs: number): number {
-  const [first, last] = [Math.max(0, sampleAt(i, endMs - rangeMs) + 1), sampleAt(i, endMs)]
+  const first = Math.max(0, sampleAt(i, endMs - rangeMs) + 1)
+  const last = sampleAt(i, endMs)
   let growth = generatedValue(i, last) - generatedValue(i, first)
   if (i % 11 === 0) for (let k = first; k < last; k++) if (generatedValue(i, k + 1) < generatedValue(i, k)) growth += generatedValue(i, k)
   return (growth * rangeMs) / ((last - first) * generatedStepMs)
@@ -68,7 +72,9 @@ const cases = [
 
 /** Runs the query. Returns its cost, and the largest relative error of its answer; Infinity if it lacks a point. */
 async function measure(url: string, processes: readonly Process[], { query, times, truth, isPair = false }) {
-  const [startMs, endMs, stepMs] = [generatedStartMs + times[0], generatedStartMs + times[1], times[2]]
+  const startMs = generatedStartMs + times[0]
+  const endMs = generatedStartMs + times[1]
+  const stepMs = times[2]
   const range = { start: String(startMs / 1000), end: String(endMs / 1000), step: String(stepMs / 1000) }
   const parameters = new URLSearchParams({ query, ...(stepMs === 0 ? { time: range.start } : range) })
   const cpu = (): number => processes.reduce((sum, { pid }) => sum + cpuOf(pid), 0)
@@ -99,7 +105,8 @@ it.each(cases)('$query', { timeout: 3_600_000 }, async (one) => {
     for (const replica of ['a', 'b']) await generateBucket(buckets.pair, { days: 2, series: series / 4, blockHours: 2 }, replica)
   const home = new ServerHome({ config: 'global: { external_labels: { cluster: eu } }' })
   home.write('bucket.yml', `type: FILESYSTEM\nconfig: { directory: ${one.isPair ? buckets.pair : buckets.month} }\n`)
-  const [config, flags] = [join(home.path, 'bucket.yml'), ['--query.replica-label=replica', '--query.timeout=30m']]
+  const config = join(home.path, 'bucket.yml')
+  const flags = ['--query.replica-label=replica', '--query.timeout=30m']
   const text = ({ seconds, mib, error }): string =>
     `${seconds.toFixed(1)} s CPU, ${mib.toFixed()} MiB, largest error ${error.toExponential(1)}`
   try {

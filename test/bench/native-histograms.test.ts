@@ -9,7 +9,10 @@ import { comparedServers, startCompared } from '../support/bench/compared-server
 import { encodeFamilies, protoTypes } from '../support/metric-family.ts'
 import { cpuOf, mebibytesOf } from '../support/usage.ts'
 
-const [targets, perTarget, buckets, intervalMs] = [60, 500, 40, 5_000]
+const targets = 60
+const perTarget = 500
+const buckets = 40
+const intervalMs = 5_000
 const headers = {
   'content-type': 'application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited',
   'content-encoding': 'gzip',

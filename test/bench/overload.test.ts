@@ -126,8 +126,12 @@ it.runIf(process.env['BENCH'] === '1')(`${shape} with ${limitMib} MiB under over
 
   const stop = new AbortController()
   onTestFinished(() => stop.abort())
-  const [writes, queries, writeMessages, queryMessages] = [new Tally(), new Tally(), new Map(), new Map()]
-  const [panels, lists] = [new Tally(), new Tally()]
+  const writes = new Tally()
+  const queries = new Tally()
+  const writeMessages = new Map()
+  const queryMessages = new Map()
+  const panels = new Tally()
+  const lists = new Tally()
   const startMs = Date.now()
   state.isFlooding = true
   const load = [

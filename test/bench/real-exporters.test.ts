@@ -151,7 +151,8 @@ async function expectSameSeries(systems, selector) {
   for (const system of systems.slice(peers.length)) {
     const compare = async () => {
       const [wanted, found] = await Promise.all([systems[0], system].map(seriesOf))
-      const [missing, extra] = [[...wanted.difference(found)], [...found.difference(wanted)]]
+      const missing = [...wanted.difference(found)]
+      const extra = [...found.difference(wanted)]
       if (missing.length + extra.length > 0) throw new Error(`missing: ${missing.slice(0, 5)}; extra: ${extra.slice(0, 5)}`)
       console.log(`${system.name}: the same ${found.size} series of ${selector}`)
       return true

@@ -45,7 +45,8 @@ async function measureScraping(compared, nodes, seconds) {
   onTestFinished(() => server.stop())
 
   await until('all targets have been scraped', () => scraped.size === nodes, 4_000 * seconds + 30_000)
-  const [firstCpu, firstScrapes] = [cpuOf(server.pid), exporter.scrapes]
+  const firstCpu = cpuOf(server.pid)
+  const firstScrapes = exporter.scrapes
   await sleep(Math.max(60, 2 * seconds) * 1_000)
   const figures = {
     'CPU until all series exist, s': firstCpu,
@@ -94,7 +95,8 @@ async function measureQueries(compared, requests, endMs) {
   onTestFinished(() => server.stop())
   for (const body of requests) await server.write(body)
   await server.flush()
-  const [responses, figures] = [{}, {}]
+  const responses = {}
+  const figures = {}
   for (const [name, query] of Object.entries(queries)) {
     const form = new URLSearchParams({ query, start: endMs / 1_000 - 3_600, end: endMs / 1_000, step: 60, nocache: 1 })
     const send = () => server.send(`/api/v1/query_range?${form}`)

@@ -12,7 +12,9 @@ import { freePort, Process, temporaryDirectory, until } from '../support/process
 import { node, program } from '../support/server.ts'
 
 const peers = (process.env['BENCH_PEERS'] ?? '').split(',').filter((path) => path !== '')
-const [targets, series, runSeconds] = [100, 1_000, Number(process.env['BENCH_SECONDS'] ?? 20)]
+const targets = 100
+const series = 1_000
+const runSeconds = Number(process.env['BENCH_SECONDS'] ?? 20)
 
 const { path: root, remove } = temporaryDirectory()
 let turn = 0
@@ -63,9 +65,13 @@ async function run(command: readonly string[], sends: boolean): Promise<{ cpu: n
   }
   try {
     await until('each series has come some times', async () => (await count()) > 5 * targets * series, 120_000, 200)
-    const [samples, cpu, bytes] = [await count(), cpuOf(server.pid), receivedBytes]
+    const samples = await count()
+    const cpu = cpuOf(server.pid)
+    const bytes = receivedBytes
     await sleep(runSeconds * 1_000)
-    const [usedCpu, sentBytes, more] = [cpuOf(server.pid) - cpu, receivedBytes - bytes, (await count()) - samples]
+    const usedCpu = cpuOf(server.pid) - cpu
+    const sentBytes = receivedBytes - bytes
+    const more = (await count()) - samples
     return { cpu: (usedCpu / more) * 1e6, bytes: sentBytes / more }
   } finally {
     await server.stop('SIGKILL')
@@ -79,7 +85,8 @@ it.skipIf(process.env['BENCH'] !== '1' || peers.length === 0)(
     const figures: Record<string, { all: number; sending: number; bytes: number }> = {}
     for (const command of [[node, program], ...peers.map((path) => [path])]) {
       const flags = command.length > 1 ? ['serve'] : []
-      const [alone, all] = [await run([...command, ...flags], false), await run([...command, ...flags], true)]
+      const alone = await run([...command, ...flags], false)
+      const all = await run([...command, ...flags], true)
       figures[command.at(-1)!] = {
         all: Number(all.cpu.toFixed(2)),
         sending: Number((all.cpu - alone.cpu).toFixed(2)),

@@ -34,7 +34,8 @@ function requestsOf(series, { seriesOfRequest, samplesOfSeries, steps }): Uint8A
 async function measure(compared, requests: Uint8Array[][], samples: number): Promise<Record<string, number>> {
   const server = await startCompared(compared, {})
   onTestFinished(() => server.stop())
-  const [before, startMs] = [cpuByThread(server.pid), performance.now()]
+  const before = cpuByThread(server.pid)
+  const startMs = performance.now()
   await Promise.all(requests.map(async (own) => { for (const body of own) await server.write(body) })) // prettier-ignore
   const seconds = (performance.now() - startMs) / 1_000
   const threads = [...cpuByThread(server.pid)].map(([name, used]) => [name, used - (before.get(name) ?? 0)])

@@ -61,7 +61,8 @@ it.runIf(BENCH)('checks of selectors take at most 2 % of the CPU time', { timeou
   const nowMs = clock.nowMs()
   await world.run(Promise.all(names.map((name) => world.server(name).roles.stop())))
   const shards = shardsQueryable(server.storage)
-  let [requests, elapsedMs] = [0, 0]
+  let requests = 0
+  let elapsedMs = 0
   let onTimer = Promise.withResolvers()
   const after = (delayMs, task) => (onTimer.resolve({ delayMs, task }), { cancel() {} })
   const counted = (read) => (...request) => (requests++, read(...request)) // prettier-ignore

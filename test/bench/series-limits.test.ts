@@ -106,7 +106,8 @@ async function floodByRemoteWrite(nodes, forMs) {
 }
 
 async function flood(count, flagsOf = () => []) {
-  const [healthy, added] = [await target(() => 2000, healthyLine), await target(() => 2000, healthyLine)]
+  const healthy = await target(() => 2000, healthyLine)
+  const added = await target(() => 2000, healthyLine)
   const bad = await target(() => 100_000, (i, scrape) => `req_total{code="200",path="/u/${scrape * 100_000 + i}"} 1\n`) // prettier-ignore
   const config = (targets) => configOf([job('healthy', targets), job('bad', [bad])])
   const homes = Array.from({ length: count }, (_, i) => homeOf(config([healthy]), flagsOf(i)))

@@ -31,7 +31,8 @@ it.skipIf(natsMissing)('rules give the same results during an upgrade', { timeou
     onTestFinished(() => server.stop())
     return server
   }
-  const [older, newer] = [{ name: 'release', command: [node, launcher, 'serve'] }, comparedServers[0]]
+  const older = { name: 'release', command: [node, launcher, 'serve'] }
+  const newer = comparedServers[0]
   const servers = [await start(older), await start(older, 'a'), await start(newer, 'b'), await start(newer, 'c')]
   const [lone, , member] = servers
   await until('the hive has settled', async () => (await dataOf(member, 'cluster')).settled, 240_000, 500)

@@ -50,7 +50,8 @@ describe.skipIf(clientsMissing)(`real clients ${clientsMissing}`, { timeout: 600
   })
 
   async function start(launcher, { memory, guarded }) {
-    const [node, pager] = [await nodeOf(launcher), await startWebhooks()]
+    const node = await nodeOf(launcher)
+    const pager = await startWebhooks()
     onTestFinished(pager.stop)
     const { home } = node
     const config = {

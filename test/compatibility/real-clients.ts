@@ -98,7 +98,8 @@ export const realClients = {
   },
 
   async 'eight panels have a variable with 1,000 values'({ urls }) {
-    const [pods, end] = [times(1000, (i) => `checkout-${i}`).join('|'), Date.now() / 1000]
+    const pods = times(1000, (i) => `checkout-${i}`).join('|')
+    const end = Date.now() / 1000
     const panel = (i) => api(urls.server, 'query_range', { query: `orders_${i}_total{pod=~"(${pods})"}`, start: end - 3600, end, step: 15 })
     return (await Promise.all(times(8, panel))).map(({ result }) => result.length)
   },

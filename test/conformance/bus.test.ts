@@ -44,7 +44,8 @@ it('simulated network: faults happen, by seed, and partitions cut one way', asyn
   const play = async (seed: number): Promise<unknown> => {
     const clock = simulatedClock()
     const network = simulatedBus(embeddedBus(clock), clock, seededRng(seed))
-    const [a, b] = [network.member('a'), network.member('b')]
+    const a = network.member('a')
+    const b = network.member('b')
     const seen: number[] = []
     b.subscribe('s', ({ body }) => seen.push(body as number))
     b.subscribe('ask', ({ body }, reply) => reply.send({ body }))
@@ -94,7 +95,8 @@ it('simulated servers: a node that is partitioned hears nothing and is not asked
   const clock = simulatedClock()
   const { run } = onClock(clock)
   const nats = simulatedNats(clock, seededRng(1))
-  const [a, b] = [nats.connect('a').bus, nats.connect('b').bus]
+  const a = nats.connect('a').bus
+  const b = nats.connect('b').bus
   const seen: unknown[] = []
   b.subscribe('news', ({ body }) => seen.push(body))
   b.subscribe('ask', ({ body }, reply) => reply.send({ body }))

@@ -40,7 +40,8 @@ export function clockConformance(name: string, open: () => { clock: Clock; pass:
 
     it('sleeps, and tells the time', async () => {
       const { clock, pass } = open()
-      const [wall, monotonic] = [clock.nowMs(), clock.monotonicMs()]
+      const wall = clock.nowMs()
+      const monotonic = clock.monotonicMs()
       let slept = false
       const sleep = clock.sleep(20).then(() => (slept = true))
       await pass(40)

@@ -138,7 +138,8 @@ it.each(Object.keys(optionsOf))('%s', async (id) => {
   let compared = 0
   for (let seed = 1; seed <= rounds; seed++) {
     const draw = draws(seed)
-    const [frames, before] = [drawnFrames(draw), draw.one(...preparations)]
+    const frames = drawnFrames(draw)
+    const before = draw.one(...preparations)
     const input = transformed(frames, panelIn({ transformations: before }).transformations)
     if (input.length === 0) continue
     const namesOf = (isWanted) => [...new Set(input.flatMap((frame) => frame.fields.filter(isWanted).map((field) => nameOf(field, frame))))]

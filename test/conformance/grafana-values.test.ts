@@ -89,7 +89,8 @@ it.each(zones)('formats dates in %s, or names the format', (zone) => {
 
 it.each(zones)('calculates dates in %s', (zone) => {
   check(['s', 'm', 'h', 'd', 'w', 'M', 'Q', 'y', 'fQ', 'fy'], (unit, { one, flag, next }) => {
-    const [fiscalMonth, isEnd] = [one(0, 1, 9), flag()]
+    const fiscalMonth = one(0, 1, 9)
+    const isEnd = flag()
     useCalendar({ zone, fiscalMonth })
     // Near changes of the clocks, and ends of months
     const now = Date.parse(one('2026-03-08', '2026-03-29', '2026-10-25', '2026-11-01', '2028-02-28')) + Math.round(next() * 3 * 864e5)
@@ -150,7 +151,8 @@ it('selects fields for overrides, or names the matcher', () => {
     }[id]
     const panel = panelIn({ fieldConfig: { overrides: [{ matcher: { id, options }, properties: [{ id: 'unit', value: 's' }] }] } })
     if (options === undefined) return { ours: panel.missing, theirs: `not shown: the override ${id}` }
-    const [frames, matches] = [drawnFrames(draw), grafana.getFieldMatcher({ id, options })]
+    const frames = drawnFrames(draw)
+    const matches = grafana.getFieldMatcher({ id, options })
     const theirs = frames.map(grafanaFrame).flatMap((frame, _, all) => frame.fields.map((field) => matches(field, frame, all)))
     return { options, ours: itemsOf(panel, frames).map(({ display }) => display.unit === 's'), theirs }
   }) // prettier-ignore

@@ -151,7 +151,8 @@ export function logConformance(name: string, open: () => Promise<{ log: Log; reo
     it('delivers a backlog only when the follower has room', async () => {
       const { log } = await open()
       for (let i = 1; i <= 3; i++) await log.append(1, bytes(`${i}`), id(i))
-      const [seen, room] = [[], Promise.withResolvers()]
+      const seen = []
+      const room = Promise.withResolvers()
       let isWaiting = false
       const take = (record) => seen.push(record.offset)
       const cancel = log.follow(1, 1, take, expect.fail, () => ((isWaiting = true), room.promise))

@@ -19,7 +19,8 @@ logConformance('simulated servers', async () => {
 sharedLogConformance('simulated servers', async () => {
   const nats = servers()
   nats.faults.delayMs = [0, 2]
-  const [a, b] = [nats.connect('a').log, nats.connect('b').log]
+  const a = nats.connect('a').log
+  const b = nats.connect('b').log
   return {
     a,
     b,

@@ -22,7 +22,8 @@ it.concurrent.for([
   }
   const home = new ServerHome({ config: '{}', files: { 'am.yml': JSON.stringify(config), 'am/mount-point': '' } })
   const storage = join(home.path, 'am')
-  const [own, host] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
+  const own = `127.0.0.1:${await freePort()}`
+  const host = `127.0.0.1:${await freePort()}`
   const flags = [`config.file=${home.path}/am.yml`, `storage.path=${storage}`, `web.listen-address=${own}`, 'cluster.listen-address=']
   const serve = [`--config.file=${home.path}/prometheus.yml`, `--storage.tsdb.path=${home.dataDirectory}`, `--web.listen-address=${host}`]
   const command =

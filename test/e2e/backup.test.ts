@@ -36,7 +36,8 @@ it.skipIf(missing)(`a backup of a hive has every sample once ${missing}`, { time
   ]
   // More shards than the server has that starts on the backup
   const hive = ['--cluster.shards=16', '--cluster.replicas=1']
-  const [a, b] = [await start(homes[0], '--cluster.name=a', ...hive), await start(homes[1], '--cluster.name=b', ...hive)]
+  const a = await start(homes[0], '--cluster.name=a', ...hive)
+  const b = await start(homes[1], '--cluster.name=b', ...hive)
   await until(
     'both nodes have shards',
     async () => (await a.api('cluster')).nodes.filter(({ shards }) => shards === 8).length === 2,
@@ -67,7 +68,8 @@ it.skipIf(missing)(`a backup of a hive has every sample once ${missing}`, { time
 
   const totals = (server: Server) => Promise.all(['count', 'sum'].map((what) => server.value(`sum(${what}_over_time(m[6h]))`, endMs)))
   const wanted = [hours.length * seriesCount, (hours.length * seriesCount * (seriesCount - 1)) / 2]
-  const [address, config] = [`127.0.0.1:${await freePort()}`, join(alone.path, 'empty.yml')]
+  const address = `127.0.0.1:${await freePort()}`
+  const config = join(alone.path, 'empty.yml')
   writeFileSync(config, '')
   const child = new Process('prometheus', [
     `--config.file=${config}`,

@@ -56,7 +56,8 @@ it('answers, what is loaded on demand included', async () => {
 
 it('has the Kafka client with its WebAssembly, and needs no package for it', { timeout: 60_000 }, async () => {
   let request = ''
-  const [brokerPort, port] = [await freePort(), await freePort()]
+  const brokerPort = await freePort()
+  const port = await freePort()
   const broker = createServer((socket) => socket.on('error', () => {}).on('data', (bytes) => (request += bytes.toString('latin1'))))
   broker.listen(brokerPort, '127.0.0.1')
   const kafka_outputs = [{ name: 'k', brokers: [`127.0.0.1:${brokerPort}`], topic: 't', client_id: 'my-client' }]

@@ -91,7 +91,10 @@ describe.skipIf(missing !== '')(`building a dashboard${missing === '' ? '' : ` (
     const uid = new URL(page.url()).searchParams.get('uid')
     return (await fetch(`${server.url}/api/promhive/dashboard/source?uid=${uid}`)).json()
   }
-  const [rate, failures, heat, table] = ['HTTP requests per second by route', 'HTTP error rate', 'HTTP request duration', 'Queue size']
+  const rate = 'HTTP requests per second by route'
+  const failures = 'HTTP error rate'
+  const heat = 'HTTP request duration'
+  const table = 'Queue size'
 
   it('makes a row with a rate, errors, a heat map and a table by mouse alone', async () => {
     await page.goto(`${server.url}/dashboards`)

@@ -13,7 +13,9 @@ const missing = missingPrograms('chromium') || natsMissing
 
 describe.skipIf(missing !== '')(`editing dashboards${missing === '' ? '' : ` (${missing})`}`, { timeout: 180_000 }, () => {
   let exporter, nats, browser, context, page, uid
-  const [homes, nodes, errors] = [[], [], []]
+  const homes = []
+  const nodes = []
+  const errors = []
   const start = async (n) => (nodes[n] = await homes[n].start(`--web.dashboards=${join(homes[n].path, 'boards')}`))
 
   beforeAll(async () => {

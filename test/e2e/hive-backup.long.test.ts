@@ -40,7 +40,8 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
     const newHive = () => realHive(['--cluster.shards=2', '--web.enable-dashboard-editing'], { files })
     /** Starts a node, and returns a client of its Alertmanager. */
     const start = async (of, name, ...flags) => {
-      const [home, address] = [await of.prepare(name), `127.0.0.1:${await freePort()}`]
+      const home = await of.prepare(name)
+      const address = `127.0.0.1:${await freePort()}`
       flags.push(`--alertmanager.config.file=${home.path}/am.yml`, `--alertmanager.web.listen-address=${address}`)
       of.servers[name] = await home.start('--alertmanager.cluster.listen-address=', ...flags)
       const headers = { 'Content-Type': 'application/json' }
@@ -53,7 +54,8 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
     await until('the alert is sent', () => paged.length === 1)
     const samples = await hive.writeHistory(8, 40, 4)
     for (const [comment, request] of Object.entries(alertmanagers)) {
-      const [startsAt, endsAt] = [new Date(), new Date(Date.now() + 3_600_000)]
+      const startsAt = new Date()
+      const endsAt = new Date(Date.now() + 3_600_000)
       await request('silences', { matchers: [{ name: 'x', value: 'y', isRegex: false }], startsAt, endsAt, createdBy: 'me', comment })
     }
     const text = JSON.stringify({ uid: 'mine', title: 'Mine', panels: [] })

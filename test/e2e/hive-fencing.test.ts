@@ -64,7 +64,8 @@ function client() {
 
 it.skipIf(natsMissing)('a process that its clone has superseded loses no acknowledged sample, and exits', { timeout }, async () => {
   const nats = await servers()
-  const [home, cloneHome] = [await homeOf('a'), await homeOf('a')]
+  const home = await homeOf('a')
+  const cloneHome = await homeOf('a')
   const { write, expectAllOn } = client()
   const original = await start(home, nats)
   expect(await write(original)).toBe(204)

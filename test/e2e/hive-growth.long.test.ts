@@ -13,7 +13,8 @@ const groups = Number(process.env['SERIES'] ?? 80_000) / 2_000
 const waitMs = 600_000
 
 it.skipIf(missing)(`a hive with one shard grows ${missing}`, { timeout: 2 * waitMs }, async () => {
-  const [nats, reference] = [await startNats(), await startReference({ 'prometheus.yml': '' })]
+  const nats = await startNats()
+  const reference = await startReference({ 'prometheus.yml': '' })
   onTestFinished(() => Promise.all([nats.close(), reference.stop()]))
   const servers = []
   const growTo = async (count) => {
@@ -39,7 +40,8 @@ it.skipIf(missing)(`a hive with one shard grows ${missing}`, { timeout: 2 * wait
     return group
   }
   const compare = async (server, selector) => {
-    const [query, timeMs] = [`sum(sum_over_time(${selector}[1h]))`, Date.now()]
+    const query = `sum(sum_over_time(${selector}[1h]))`
+    const timeMs = Date.now()
     expect(await server.value(query, timeMs), `turn ${turn}`).toBe(await reference.server.value(query, timeMs))
   }
 

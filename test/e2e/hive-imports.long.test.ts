@@ -86,7 +86,9 @@ describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, (
     for (const name of 'abc') await hive.start(name, { launcher: released })
     await hive.settled()
     const remove = (i) => fetch(`${hive.servers.a.url}/api/v1/admin/tsdb/delete_series?match[]=old{i="${i}"}`, { method: 'POST' })
-    let [isOver, acked, wanted] = [false, 0, 2_000]
+    let isOver = false
+    let acked = 0
+    let wanted = 2_000
     const writing = (async () => {
       for (let turn = 0, timeMs = Date.now(); !isOver; turn++) {
         const series = Array.from({ length: 16 }, (_, i) => ({

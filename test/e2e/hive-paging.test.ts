@@ -45,7 +45,8 @@ describe.skipIf(missing)(`an outage gives one page and one resolution, although 
       ['with peers by hand, to all of which each node sends its alerts', true, true],
     ]),
   )('%s', { timeout: 900_000 }, async (_, arePeers, sendsToAll) => {
-    const [addresses, gossipAddresses] = [await freeAddresses(), await freeAddresses()]
+    const addresses = await freeAddresses()
+    const gossipAddresses = await freeAddresses()
     const exporters = addresses.map(startExporter)
     const pager = await Pager.start()
     const hive = new Installation(launcher, {}, [])
@@ -105,7 +106,8 @@ describe.skipIf(missing || !isLong)(`a hive that sends a heartbeat (LONG=1) ${mi
   it('pages once through a restart of all nodes, and does not hide the death of most of them', { timeout: 900_000 }, async () => {
     const addresses = await freeAddresses()
     const exporters = addresses.map(startExporter)
-    const [pager, watchdog] = [await Pager.start(), await Pager.start()]
+    const pager = await Pager.start()
+    const watchdog = await Pager.start()
     const hive = new Installation(launcher, {}, [`--rules.alert.resend-delay=${resendDelayMs}ms`])
     onTestFinished(async ({ task }) => {
       if (task.result?.state === 'fail') console.log(pager.log + watchdog.log + hive.log)

@@ -51,7 +51,8 @@ async function answer(server: Server, query: string, timeMs: number) {
 
 it.skipIf(missing)(`a hive grows to ${nodeCount} nodes and ${shardCount} shards ${missing}`, { timeout: 3 * waitMs }, async () => {
   const nats = await startNats()
-  const [reference, inOrder] = [await startReference({ 'prometheus.yml': '' }), await startReference({ 'prometheus.yml': '' })]
+  const reference = await startReference({ 'prometheus.yml': '' })
+  const inOrder = await startReference({ 'prometheus.yml': '' })
   const receiver = await startReference({ 'prometheus.yml': 'storage: {tsdb: {out_of_order_time_window: 1h}}' })
   const nodes: { home: ServerHome; server: Server | null }[] = []
   const alone = new ServerHome({ config: '' })
@@ -125,7 +126,8 @@ it.skipIf(missing)(`a hive grows to ${nodeCount} nodes and ${shardCount} shards 
   const seconds = (Date.now() - splitMs) / 1000
   reads.isOver = true
   await Promise.all([reading, ...writers.map((writer) => writer.stop())])
-  const [acknowledged, slowestMs] = [writers[0].acknowledged, Math.round(writers[0].slowestMs)]
+  const acknowledged = writers[0].acknowledged
+  const slowestMs = Math.round(writers[0].slowestMs)
   console.log({ seconds, reads, acknowledged, slowestMs, statuses: writers[0].statuses })
   expect(reads.wrong).toBe(0)
   expect((await status()).nodes.map(({ shards }) => shards)).toEqual(Array.from({ length: nodeCount }, () => (2 * shardCount) / nodeCount))

@@ -82,7 +82,8 @@ it('makes a snapshot after one of the same head was copied into the data directo
 })
 
 it.skipIf(!hasIpv6)('listens on one port with an address for each family', { timeout: 90_000 }, async () => {
-  const [port, other] = [await freePort(), await freePort()]
+  const port = await freePort()
+  const other = await freePort()
   const isDual = (await nodeSockets().lookUp('localhost')).includes('::1')
   const more = [`[::1]:${port}`, `${isDual ? 'localhost' : '[::1]'}:${other}`, `127.0.0.1:${other}`]
   const home = new ServerHome({ config: '{}', listen: `0.0.0.0:${port}`, flags: more.map((address) => `--web.listen-address=${address}`) })

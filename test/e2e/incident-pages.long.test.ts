@@ -13,7 +13,8 @@ import { freePort, missingPrograms, Process, until } from '../support/processes.
 import { ServerHome } from '../support/server.ts'
 
 const missing = missingPrograms('chromium', 'prometheus-node-exporter')
-const [minuteMs, hourMs] = [60_000, 3_600_000]
+const minuteMs = 60_000
+const hourMs = 3_600_000
 /** The browser is in Tokyo, which has no summer time. */
 const shown = (time) => new Date(new Date(time).getTime() + 9 * hourMs).toISOString().slice(0, 19).replace('T', ' ')
 const freeAddress = async () => `127.0.0.1:${await freePort()}`
@@ -66,7 +67,9 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
   }
 
   async function startSite() {
-    const [machine, listen, received] = [await freeAddress(), await freeAddress(), { slack: [], webhook: [] }]
+    const machine = await freeAddress()
+    const listen = await freeAddress()
+    const received = { slack: [], webhook: [] }
     const pager = await Exporter.start(async (request, response) => {
       received[request.url.slice(1)].push(await json(request))
       response.end('ok')
@@ -212,7 +215,8 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     const home = new ServerHome({ config: '{}', files: { 'access.yml': JSON.stringify(access) }, flags: ['--storage.workers=1'] })
     const midnightMs = Date.parse(`${shown(Date.now()).slice(0, 10)}T00:00+09:00`)
     const record = (alertname, team, hours, minutes, receiver, i = 0) => {
-      const [startMs, instance] = [midnightMs + hours * hourMs + i * minuteMs, `db${i}.example.org:9100`]
+      const startMs = midnightMs + hours * hourMs + i * minuteMs
+      const instance = `db${i}.example.org:9100`
       const details = { rank: 0, annotations: ['summary', `${instance} needs attention`], generatorUrl: 'javascript:alert(1)', rule: null }
       const events = [pageEvent(startMs + 10_000, { receiver })]
       return incidentRecord({ alertname, instance, team }, startMs, startMs + minutes * minuteMs, { details, events })

@@ -43,7 +43,8 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
     rule_files: ['rules.yml'],
     scrape_configs: [{ job_name: 'app', static_configs: [{ targets: [exporter.address] }] }],
   })
-  const [home, restored] = [new ServerHome({ config, files }), new ServerHome({ config, files })]
+  const home = new ServerHome({ config, files })
+  const restored = new ServerHome({ config, files })
   const alertmanager = `127.0.0.1:${await freePort()}`
   const login = `--http.config.file=${home.path}/client.yml`
   let server: Server
@@ -78,7 +79,8 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
     const headers = { ...bearer(team), 'Content-Type': 'application/json' }
     expect((await fetch(`http://${alertmanager}/api/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })).status).toBe(200)
   }
-  const [paged, whole] = ['pending,fired,notified firing', 'pending,fired,notified firing,ended,notified resolved']
+  const paged = 'pending,fired,notified firing'
+  const whole = 'pending,fired,notified firing,ended,notified resolved'
 
   await start(home)
   Object.assign(broken, { shop: 3, bank: 1 })

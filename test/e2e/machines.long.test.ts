@@ -36,7 +36,8 @@ const machine = (instance, diskPercent, times = {}) =>
 
 describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`}`, { timeout: 180_000 }, () => {
   let guarded, browser, site
-  const [addresses, exporters] = [[], []]
+  const addresses = []
+  const exporters = []
   const hasSeries = (query, count) =>
     until(
       query,

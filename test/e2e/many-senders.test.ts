@@ -22,7 +22,8 @@ const access = '{ scope_label: tenant_id, grants: [{ everyone: true, may: [read,
 
 describe.each(natsMissing ? [1] : [1, 2])('%i nodes', { timeout: 120_000 }, (nodes) => {
   const starts: (() => Promise<Server>)[] = []
-  const [homes, servers] = [[] as ServerHome[], [] as Server[]]
+  const homes = [] as ServerHome[]
+  const servers = [] as Server[]
   const nowMs = Date.now()
   let nats
   beforeAll(async () => {

@@ -30,10 +30,8 @@ const flags = [
 /** Unless bank's alerts keep to its limit, they soon leave no room for shop. */
 const limits = '{ max_series: 2500, limits: [{ by: team, max_series: 1000 }] }'
 const inhibitRules = [{ source_matchers: ['severity=page'], target_matchers: ['severity!=page'] }]
-const [metrics, names] = [
-  ['orders', 'load', 'target_info'],
-  ['a', 'b', 'c'],
-]
+const metrics = ['orders', 'load', 'target_info']
+const names = ['a', 'b', 'c']
 const json = { 'Content-Type': 'application/json' }
 
 /** Makes random requests of a tenant: [program, method, path, body, headers]. A function as the body is given the server's webhooks. */
@@ -63,7 +61,8 @@ function requestsOf(tenant, rng, startMs) {
       return ['server', 'POST', '/api/v1/write', compressed(encodeV1(series))]
     },
     push(name) {
-      const [metric, type] = [pick(isBank ? ['pushed', ...metrics] : ['pushed']), pick(['gauge', 'counter', 'histogram'])]
+      const metric = pick(isBank ? ['pushed', ...metrics] : ['pushed'])
+      const type = pick(['gauge', 'counter', 'histogram'])
       const sample = `${metric}${type === 'histogram' ? '_count' : ''}{team="shop"} ${number()}`
       return ['pushgateway', pick(['POST', 'PUT']), group(name), `# HELP ${metric} Of ${tenant}.\n# TYPE ${metric} ${type}\n${sample}\n`]
     },

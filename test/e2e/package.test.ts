@@ -175,7 +175,9 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
       const folder = await install('exporter', [...byNpm, file])
       expect(await compile(folder, program)).toBe('')
 
-      const [redisPort, exporterPort, port] = [await freePort(), await freePort(), await freePort()]
+      const redisPort = await freePort()
+      const exporterPort = await freePort()
+      const port = await freePort()
       const start = (command: string, ...args: string[]): void => void running.push(new Process(command, args))
       start('redis-server', '--port', String(redisPort), '--bind', '127.0.0.1', '--save', '', '--dir', folder)
       copyFileSync(join(folder, 'node_modules/promhive/examples/redis-exporter/redis-exporter.mjs'), join(folder, 'redis-exporter.mjs'))

@@ -103,7 +103,9 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   it.each(variants(paths))('%s shows each request that hangs or fails', async (path) => {
     const name = `${paths.indexOf(path)}-${path.split('?')[0]}`
     const seen = new Set()
-    let [broken, fault, held] = ['', '', []]
+    let broken = ''
+    let fault = ''
+    let held = []
     await page.route(api, (route) => {
       const id = idOf(route.request())
       if (!ofHeader.test(id) || (/^(overview|flags)/.test(path) && id.includes('flags'))) seen.add(id)
@@ -123,7 +125,8 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
         await expect.poll(text, { timeout: 20_000, message: `${fault} of ${broken}` }).toMatch(signs[fault])
         if (broken === (fault === 'hang' ? ids[0] : fault === 500 && ids.at(-1))) await pictures(`${name}-${ids.indexOf(broken)}-${fault}`)
       }
-      ;[fault, held] = ['hang', []]
+      fault = 'hang'
+      held = []
       await open(path)
       await expect.poll(() => held.length, { timeout: 20_000, message: broken }).toBeGreaterThan(0)
       // The sign must not be that of another request

@@ -185,7 +185,8 @@ describe('end and start', () => {
     const after = new Map((await second.samples('{job=~".+"}[5m]')).map(({ metric, values }) => [key(metric), values]))
     expect(before.length).toBeGreaterThanOrEqual(10)
     for (const { metric, values } of before) {
-      const [firstTime, lastTime] = [values[0]![0], values.at(-1)![0]]
+      const firstTime = values[0]![0]
+      const lastTime = values.at(-1)![0]
       expect([metric, after.get(key(metric))?.filter(([timeMs]) => timeMs >= firstTime && timeMs <= lastTime)]).toEqual([metric, values])
     }
     expect(await jobsOf(second)).toEqual(['a', 'b'])

@@ -15,7 +15,8 @@ import { openReceiver } from '../support/write-receiver.ts'
 import { mebibytesOf } from '../support/usage.ts'
 
 const minuteMs = 60_000
-const [targets, series] = [20, 1_250]
+const targets = 20
+const series = 1_250
 
 /** Counts what comes of each of the application's series, and what comes again. */
 class CountingAppender extends RecordingAppender {
@@ -85,7 +86,8 @@ remote_write: [{url: 'http://127.0.0.1:${port}/', remote_timeout: 2m, queue_conf
   /** Lives for a while, and writes down what a user of the server would notice. */
   const phase = async (name: string, minutes: number): Promise<void> => {
     const endMs = performance.now() + minutes * minuteMs
-    let [rssMb, queryMs] = [0, 0]
+    let rssMb = 0
+    let queryMs = 0
     while (performance.now() < endMs) {
       const startMs = performance.now()
       await server.query('sum(rate(app_1[1m]))')

@@ -13,7 +13,9 @@ const { path, remove } = temporaryDirectory()
 afterAll(remove)
 
 it.skipIf(natsMissing).each(variants(['empty', 'restored']))('the %s node starts first', { timeout: 300_000 }, async (first) => {
-  const [nats, bucket, original] = [await startNats(), bucketOf(path, first), await nodeOf(program)]
+  const nats = await startNats()
+  const bucket = bucketOf(path, first)
+  const original = await nodeOf(program)
   onTestFinished(() => nats.close())
   backfill(original)
   await original.start(bucket.flag)
@@ -23,7 +25,8 @@ it.skipIf(natsMissing).each(variants(['empty', 'restored']))('the %s node starts
   for (const id of ['a', 'b']) await original.delete(id)
   await original.server.stop()
   const flags = [`--cluster.nats=${nats.url}`, '--cluster.shards=2', bucket.flag]
-  const [empty, restored] = [await nodeOf(program, flags), await nodeOf(program, flags)]
+  const empty = await nodeOf(program, flags)
+  const restored = await nodeOf(program, flags)
   await cluster('restore-backup', backup, restored.home.dataDirectory)
   writeBlock(nodeDisk(), restored.home.dataDirectory, [{ labels: { __name__: 'old', id: 'b' }, samples: [[oldMs + 1, 2]] }])
   const nodes = first === 'empty' ? [empty, restored] : [restored, empty]

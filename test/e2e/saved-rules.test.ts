@@ -172,7 +172,9 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     const source = (uid) => `/api/promhive/dashboard/source?uid=${uid}`
     const put = (token, uid, headers = { 'If-None-Match': '*' }) =>
       send(token, 'PUT', source(uid), JSON.stringify({ title: token, panels: [] }), headers)
-    const [shop, bank, shared] = [await put('shop', 'd'), await put('bank', 'd'), await put('admin', 'shared')]
+    const shop = await put('shop', 'd')
+    const bank = await put('bank', 'd')
+    const shared = await put('admin', 'shared')
     const listed = async (token) =>
       (await data(token, '/api/promhive/dashboards')).dashboards
         .filter(({ isOwn }) => !isOwn)

@@ -61,7 +61,8 @@ describe.skipIf(missing !== '')(`a team that serves itself ${missing}`, { timeou
       paged.push(...(await json(request)).alerts)
       response.end()
     })
-    const [providerPort, port] = [await freePort(), await freePort()]
+    const providerPort = await freePort()
+    const port = await freePort()
     provider = await startProvider(providerPort, [`http://127.0.0.1:${port}/login/callback`], {
       dora: { email: 'dora@example.org', groups: ['shop'] },
     })

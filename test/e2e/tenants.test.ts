@@ -130,7 +130,8 @@ describe.each(shapes)('%s', (_, count) => {
       [`${node.alertmanager}/api/v2/silence/${bankSilence}`, true],
       [`${node.server}/api/v1/labels?start=0`, true],
     ]
-    const [wrong, revealing] = [[], new Set()]
+    const wrong = []
+    const revealing = new Set()
     for (const [url, isOpen] of urls) {
       if ((await (await get(url, 'gateway')).text()).includes(marker)) revealing.add(new URL(url).pathname)
       for (const [token, headers] of [['shop'], ['gateway', { 'X-Scope-OrgID': 'shop' }]]) {

@@ -134,7 +134,8 @@ it('prints what queries answered before kill -9, and changes nothing', { timeout
   const places = printed.map((line) => [line.slice(0, line.indexOf('}')), Number(line.slice(line.lastIndexOf(' ')))] as const)
   expect(places).toEqual([...places].sort((a, b) => (a[0] < b[0] ? -1 : a[0] > b[0] ? 1 : a[1] - b[1])))
 
-  const [min, max] = [nowMs - 2 * hourMs, nowMs - hourMs / 2]
+  const min = nowMs - 2 * hourMs
+  const max = nowMs - hourMs / 2
   const within = (line: string): boolean => Number(/\d+$/.exec(line)) >= min && Number(/\d+$/.exec(line)) <= max
   const selected = await dump(home, `--min-time=${min}`, `--max-time=${max}`, '--match={i="3"}', '--match=h')
   expect(selected).toEqual(printed.filter((line) => /i="3"|"h"/.test(line) && within(line)))

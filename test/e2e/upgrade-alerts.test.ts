@@ -26,7 +26,8 @@ const get = async (url) => (await fetch(url)).json()
 const eventually = (read) => expect.poll(read, { timeout: waitMs, interval: 250 })
 
 async function alertingNode(launcher, flags, exporter, pager) {
-  const [node, address] = [await nodeOf(launcher, flags), `127.0.0.1:${await freePort()}`]
+  const node = await nodeOf(launcher, flags)
+  const address = `127.0.0.1:${await freePort()}`
   const config = {
     global: { scrape_interval: '1s', evaluation_interval: '1s', external_labels: { cluster: 'eu' } },
     rule_files: ['rules.yml'],
@@ -69,7 +70,9 @@ describe.each(variants(releases.slice(releases.indexOf('08f755e0')).reverse()))(
     skip(size > 1 && natsMissing !== '', natsMissing)
     const broken = new Set()
     const exporter = await Exporter.text(() => names.map((name) => `broken{part="${name}"} ${Number(broken.has(name))}\n`).join(''))
-    const [pager, nats, store] = [await startWebhooks(), size > 1 ? await startNats() : null, temporaryDirectory()]
+    const pager = await startWebhooks()
+    const nats = size > 1 ? await startNats() : null
+    const store = temporaryDirectory()
     onTestFinished(() => Promise.all([exporter.stop(), pager.stop(), nats?.close()]).then(store.remove))
     const pages = () =>
       names.map((name) =>

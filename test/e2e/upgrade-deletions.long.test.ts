@@ -18,7 +18,8 @@ const repeated = 'The deletions in the bucket are applied'
 
 describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () => {
   it.each(releases.map((commit, i) => [commit, i]))('of a server of %s', async (commit, i) => {
-    const [node, bucket] = [await nodeOf(launchers[i]), bucketOf(path, commit)]
+    const node = await nodeOf(launchers[i])
+    const bucket = bucketOf(path, commit)
     const [hasBuckets, deletesInBuckets] = ['80019cb', '69c792d5'].map((first) => i >= releases.indexOf(first))
     backfill(node)
     await node.start()
@@ -43,7 +44,8 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
 
   it.each([true, false])('around a change of labels by release 0.4 (confirmed there: %s)', async (isConfirmed) => {
     const launcher = launchers[releases.indexOf('397c80a7')]
-    const [node, bucket] = [await nodeOf(launcher), bucketOf(path, `renamed-${isConfirmed}`)]
+    const node = await nodeOf(launcher)
+    const bucket = bucketOf(path, `renamed-${isConfirmed}`)
     const rename = ['bucket', 'rename', bucket.flag, '--from=cluster=eu', '--to=cluster=west']
     backfill(node)
     await node.start(bucket.flag)
@@ -70,7 +72,9 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
   })
 
   it.skipIf(natsMissing)('of a run without the bucket, through a backup and into a hive', async () => {
-    const [nats, bucket, node] = [await startNats(), bucketOf(path, 'backup'), await nodeOf(launchers.at(-1))]
+    const nats = await startNats()
+    const bucket = bucketOf(path, 'backup')
+    const node = await nodeOf(launchers.at(-1))
     onTestFinished(() => nats.close())
     backfill(node)
     await node.start(bucket.flag)
@@ -79,7 +83,8 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
     await node.start()
     await node.delete('a')
     const flags = [`--cluster.nats=${nats.url}`, '--cluster.shards=2', bucket.flag]
-    const [founder, restored] = [await nodeOf(program, flags), await nodeOf(program, flags)]
+    const founder = await nodeOf(program, flags)
+    const restored = await nodeOf(program, flags)
     await cluster('backup', join(path, 'backup'), `--url=${node.server.url}`)
     await cluster('restore-backup', join(path, 'backup'), restored.home.dataDirectory)
     await founder.start()
@@ -89,7 +94,9 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
   })
 
   it.skipIf(natsMissing)('of a hive that is upgraded under writes', async () => {
-    const [nats, bucket, nodes] = [await startNats(), bucketOf(path, 'hive'), []]
+    const nats = await startNats()
+    const bucket = bucketOf(path, 'hive')
+    const nodes = []
     onTestFinished(() => nats.close())
     for (const name of 'abc')
       nodes.push(

@@ -13,7 +13,8 @@ const runs = roundsOf(1_500)
 it('a peer outlives whatever comes to its port', async () => {
   const rng = seededRng(seedOf(5))
   const world = new GossipWorld()
-  const [a, b] = [await world.start('10.0.0.1', ['10.0.0.2']), await world.start('10.0.0.2', ['10.0.0.1'])]
+  const a = await world.start('10.0.0.1', ['10.0.0.2'])
+  const b = await world.start('10.0.0.2', ['10.0.0.1'])
   await world.clock.advance(2000)
   const stranger = world.wire.sockets('10.0.0.9')
   const datagrams = await stranger.datagrams({ host: '10.0.0.9', port: 1 }, () => {})

@@ -50,7 +50,8 @@ async function received(version: Version, response: readonly Buffer[]): Promise<
 }
 
 const frameTypes = { data: 0, headers: 1, reset: 3, settings: 4, goAway: 7 }
-const [endStream, endHeaders] = [1, 4]
+const endStream = 1
+const endHeaders = 4
 
 function frame(type: keyof typeof frameTypes, flags: number, payload: Iterable<number>): Buffer {
   const bytes = [...payload]
@@ -70,7 +71,8 @@ const http2Head = (headers: readonly Header[]): Buffer =>
   Buffer.concat([frame('settings', 0, []), headersFrame([[':status', '200'], ...headers])])
 
 function encodeResponse(version: Version, rng: Rng, given: readonly Header[], body: Buffer): Buffer {
-  const [hasLength, hasTrailers] = [rng.chance(0.4), rng.chance(0.5)]
+  const hasLength = rng.chance(0.4)
+  const hasTrailers = rng.chance(0.5)
   const headers: readonly Header[] = hasLength ? [...given, ['content-length', String(body.length)]] : given
   const chunks: Buffer[] = []
   for (let at = 0; at < body.length;) chunks.push(body.subarray(at, (at += 1 + rng.below(30))))

@@ -245,7 +245,9 @@ describe.skipIf(work === undefined)('the manual (skipped unless run by npm run t
     await shell('echo "groups: [{name: a, rules: [{record: mine, expr: vector(1)}]}]" > /etc/promhive/rules/mine.yaml')
     const files = () => shell('find /etc/promhive -type f -printf "%u:%g %m " -exec md5sum {} \\; | sort')
     const processId = () => shell('systemctl show --property=MainPID promhive')
-    const [expectData, filesBefore, idBefore] = [await dataOf(old), await files(), await processId()]
+    const expectData = await dataOf(old)
+    const filesBefore = await files()
+    const idBefore = await processId()
     await shell(typo)
     expect(await nextStep(secondDay, old)).toMatch(/typo.yml:1[^]*NOT restarted[^]*second-day.md/)
     await expectData(old)

@@ -51,7 +51,8 @@ function* attemptsOf(test): Generator<Attempt, void, boolean> {
   const unusable = () => write({ kind: 'unusable', test: test.id, name: `${test.file.name} > ${test.name}` })
   if (planned === undefined) {
     switches.reached.fill(0)
-    const [startMs, costBeforeMs] = [performance.now(), costMs()]
+    const startMs = performance.now()
+    const costBeforeMs = costMs()
     if (!(yield control)) return unusable()
     const mutants = [...switches.reached.keys()].filter((id) => switches.reached[id] === 1)
     return write({

@@ -38,13 +38,15 @@ export class Switches {
   }
 
   binary(id: number, operator: string, a, b): unknown {
-    const [value, other] = [operations[operator](a, b), operations[otherOperator[operator]](a, b)]
+    const value = operations[operator](a, b)
+    const other = operations[otherOperator[operator]](a, b)
     return value !== other && this.removed(id) ? other : value
   }
 
   extreme(id: number, name: 'min' | 'max'): (...values: number[]) => number {
     return (...values) => {
-      const [value, other] = [Math[name](...values), Math[name === 'min' ? 'max' : 'min'](...values)]
+      const value = Math[name](...values)
+      const other = Math[name === 'min' ? 'max' : 'min'](...values)
       return value !== other && this.removed(id) ? other : value
     }
   }

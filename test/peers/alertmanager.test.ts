@@ -92,7 +92,8 @@ describe.skipIf(missing !== '')(`alertmanager among real programs${missing === '
   })
 
   it.concurrent('with a stock peer one of them notifies, and silences hold on both', { timeout: 60_000 }, async () => {
-    const [a, b] = [await freePort(), await freePort()]
+    const a = await freePort()
+    const b = await freePort()
     const flags = (port: number, peer: number): string[] => [
       `--cluster.listen-address=127.0.0.1:${port}`, `--cluster.advertise-address=127.0.0.1:${port}`, `--cluster.peer=127.0.0.1:${peer}`,
       '--cluster.peer-timeout=2s', '--cluster.gossip-interval=50ms', '--cluster.reconnect-interval=1s', '--cluster.pushpull-interval=2s',

@@ -60,7 +60,8 @@ async function prove({ prometheus, isEmbedded }) {
     response.end('ok')
   }
   const webhook = await Exporter.start((request, response) => void receive(request, response))
-  const [address, alertmanager] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
+  const address = `127.0.0.1:${await freePort()}`
+  const alertmanager = `127.0.0.1:${await freePort()}`
   const config = {
     // With the offset, a rule never runs before the samples of its time have been stored
     global: { scrape_interval: '500ms', evaluation_interval: '1s', rule_query_offset: '1s', external_labels: { region: 'north' } },

@@ -98,7 +98,8 @@ describe.skipIf(missing !== '')(`a stock Alertmanager${missing === '' ? '' : ` (
       `tls_server_config: { cert_file: cert.pem, key_file: key.pem, client_ca_file: ca.pem, client_auth_type: RequireAndVerifyClientCert }
 tls_client_config: { cert_file: cert.pem, key_file: key.pem, ca_file: ca.pem }\n`,
     )
-    const [theirPort, ourPort] = [await freePort(), await freePort()]
+    const theirPort = await freePort()
+    const ourPort = await freePort()
     const flags = [
       `--cluster.tls-config=${join(directory, 'tls.yml')}`,
       `--cluster.peer=127.0.0.1:${ourPort}`,

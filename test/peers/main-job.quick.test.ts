@@ -59,7 +59,8 @@ describe.skipIf(missing !== '')(`the main job with real peers${missing === '' ? 
       return child
     }
     const instrumented = run(node, worker)
-    const [exporterPort, alertmanagerPort] = [await freePort(), await freePort()]
+    const exporterPort = await freePort()
+    const alertmanagerPort = await freePort()
     exporterAddress = `127.0.0.1:${exporterPort}`
     run('prometheus-node-exporter', `--web.listen-address=${exporterAddress}`)
     workerAddress = await until('the worker runs', () => /address=(\S+)/.exec(instrumented.log)?.[1])

@@ -68,7 +68,8 @@ describe.skipIf(minioMissing !== '')(`minio in another region, with TLS${minioMi
 
   it('uploads and reads through connections that are reset', async () => {
     // every other connection breaks after a megabyte in either direction
-    let [connections, resets] = [0, 0]
+    let connections = 0
+    let resets = 0
     const proxy = createServer((client) => {
       const server = connect(Number(minio.endpoint.split(':')[1]), '127.0.0.1')
       let left = connections++ % 2 === 0 ? 1 << 20 : 7 << 20

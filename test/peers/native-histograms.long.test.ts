@@ -85,7 +85,8 @@ async function resultsOf(server, job) {
 }
 
 it.skipIf(prometheus === undefined)('equal histograms (skipped without PROMETHEUS)', { timeout: 400_000 }, async () => {
-  const [address, listen] = [await startExporter(), `127.0.0.1:${await freePort()}`]
+  const address = await startExporter()
+  const listen = `127.0.0.1:${await freePort()}`
   const sending = `remote_write:
 - { url: 'http://${listen}/api/v1/write', protobuf_message: io.prometheus.write.v2.Request, send_native_histograms: true }
 `

@@ -83,7 +83,8 @@ describe.skipIf(natsMissing !== '')(
       const refused: unknown[] = []
       const logger = { ...silentLogger, error: (...line: unknown[]) => void refused.push(line) }
       const credentials = { kind: 'password', user: 'node', password: secret('hidden') } as const
-      const [a, b] = [await natsNode(nats, hive, { credentials, logger }), await natsNode(nats, hive, { credentials, logger })]
+      const a = await natsNode(nats, hive, { credentials, logger })
+      const b = await natsNode(nats, hive, { credentials, logger })
       try {
         const followed: number[] = []
         b.log.follow(
@@ -113,9 +114,11 @@ describe.skipIf(natsMissing !== '')(
     it('a user who may not move the leader of a stream keeps writing', { concurrent: false, timeout: 120_000 }, async () => {
       const config = `authorization { users: [{ user: free, password: hidden },
         { user: limited, password: hidden, permissions: { publish: { deny: ["$JS.API.STREAM.LEADER.>"] } } }] }`
-      const [nats, hive] = [await startNats({ servers: 3, config }), newHive()]
+      const nats = await startNats({ servers: 3, config })
+      const hive = newHive()
       const connect = (user) => natsNode(nats, hive, { credentials: { kind: 'password', user, password: secret('hidden') } })
-      const [free, limited] = [await connect('free'), await connect('limited')]
+      const free = await connect('free')
+      const limited = await connect('limited')
       const writes = async () => (await limited.log.append(0, Uint8Array.of(1), { publisher: 1, sequence: 1 })).kind === 'ok'
       try {
         await until('the stream takes records', writes, 30_000)
@@ -208,7 +211,8 @@ describe.skipIf(natsMissing !== '')(
       ]))
 
     it('an NKey', async () => {
-      const [known, unknown] = [nkeys.createUser(), nkeys.createUser()]
+      const known = nkeys.createUser()
+      const unknown = nkeys.createUser()
       await check({ config: `authorization { users: [{ nkey: ${known.getPublicKey()} }] }` }, [
         [{ credentials: { kind: 'nkey', file: file('known.nk', `${Buffer.from(known.getSeed()).toString()}\n`) } }, null],
         [{ credentials: { kind: 'nkey', file: file('unknown.nk', unknown.getSeed()) } }, 'the server refuses the NKey of'],

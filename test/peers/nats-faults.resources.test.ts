@@ -111,9 +111,11 @@ describe.skipIf(natsMissing !== '')(`nats-servers that fail${natsMissing === '' 
   it('a node that is far behind on many shards reads on at its pace, and is not cut off', async () => {
     const nats = await startNats()
     const hive = newHive()
-    const [writer, reader] = [await natsNode(nats, hive), await natsNode(nats, hive)]
+    const writer = await natsNode(nats, hive)
+    const reader = await natsNode(nats, hive)
     try {
-      const [shards, records] = [12, 13]
+      const shards = 12
+      const records = 13
       const record = new Uint8Array(500_000)
       for (let sequence = 1; sequence <= records; sequence++)
         await Promise.all(Array.from({ length: shards }, (_, i) => writer.log.append(i, record, { publisher: 1, sequence })))

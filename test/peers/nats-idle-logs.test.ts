@@ -11,10 +11,12 @@ it.skipIf(natsMissing).each(['alive', 'dead'])(
   `an idle log resumes while its consumer is %s ${natsMissing}`,
   { timeout: 60_000 },
   async (state) => {
-    const [nats, hive] = [await startNats(), newHive()]
+    const nats = await startNats()
+    const hive = newHive()
     let skippedMs = 0
     const clock = { ...nodeClock(), monotonicMs: () => performance.now() + skippedMs }
-    const [reader, writer] = [await natsNode(nats, hive, { clock }), await natsNode(nats, hive)]
+    const reader = await natsNode(nats, hive, { clock })
+    const writer = await natsNode(nats, hive)
     onTestFinished(() => Promise.all([reader.close(), writer.close()]).then(() => nats.close()))
     const subscribe = vi.spyOn(reader.link.connection, 'subscribe')
     const offsets = []

@@ -17,7 +17,8 @@ afterAll(remove)
 
 /** Creates a self-signed certificate, which is its own CA. */
 function certificate(name: string, altNames: string): { cert: string; key: string } {
-  const [cert, key] = [`${directory}/${name}.pem`, `${directory}/${name}.key`]
+  const cert = `${directory}/${name}.pem`
+  const key = `${directory}/${name}.key`
   const args = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=${name} -addext subjectAltName=${altNames}`
   execFileSync('openssl', [...args.split(' '), '-out', cert, '-keyout', key], { stdio: 'ignore' })
   return { cert, key }
@@ -106,8 +107,10 @@ describe.skipIf(missing !== '')(`TLS and rejections of nats-server${missing === 
 
   it('reports a wrong NKey, and a missing or wrong client certificate, to three servers', async () => {
     const own = certificate('server', 'IP:127.0.0.1,DNS:localhost')
-    const [client, stranger] = [certificate('client', 'DNS:client'), certificate('stranger', 'DNS:stranger')]
-    const [known, unknown] = [nkeys.createUser(), nkeys.createUser()]
+    const client = certificate('client', 'DNS:client')
+    const stranger = certificate('stranger', 'DNS:stranger')
+    const known = nkeys.createUser()
+    const unknown = nkeys.createUser()
     const nkey = (name: string, seed: Uint8Array) => {
       writeFileSync(`${directory}/${name}`, seed)
       return { kind: 'nkey', file: `${directory}/${name}` } as const

@@ -16,7 +16,8 @@ async function check(nodes: number, release: string | null, skip: () => never): 
   onTestFinished(directory.remove)
   const launcher = release === null ? program : launcherOf(release, directory.path) || skip()
   const nats = nodes > 1 ? await startNats() : null
-  let [hasOld, hasFlood] = [false, false]
+  let hasOld = false
+  let hasFlood = false
   const exporters = {
     healthy: await Exporter.text(() => linesOf('healthy', 100)),
     old: await Exporter.text(() => linesOf('old', hasOld ? 3 : 0, ` ${Date.now() - 7_200_000}`)),
@@ -29,7 +30,8 @@ async function check(nodes: number, release: string | null, skip: () => never): 
     remote_write: [{ url: `http://me@corp:pw@${address}/api/v1/write`, queue_config: { batch_send_deadline: '1s' } }],
   })
   const files = { 'limits.yml': 'limits: [{ by: job, max_series: 400 }]', 'receiver.yml': 'global: {}' }
-  const [homes, servers] = [[], []]
+  const homes = []
+  const servers = []
   let receiver = null
   onTestFinished(async () => {
     await Promise.all([...servers, receiver].map((one) => one?.process.stop('SIGKILL')))
@@ -54,7 +56,8 @@ async function check(nodes: number, release: string | null, skip: () => never): 
   }
   await scrapes()
   // The backlog of 0.3.0 does not say which series were refused.
-  ;[hasOld, hasFlood] = [true, release === null]
+  hasOld = true
+  hasFlood = release === null
   await scrapes()
   for (let i = 0; i < nodes; i++) {
     await servers[i].stop(release === null ? 'SIGKILL' : 'SIGTERM', 60_000)

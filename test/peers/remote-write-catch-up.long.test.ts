@@ -8,7 +8,10 @@ import { freePort, missingPrograms, Process, temporaryDirectory, until } from '.
 import { launcherOf } from '../support/releases.ts'
 import { Server, ServerHome } from '../support/server.ts'
 
-const [seriesCount, intervalMs, requestMs, hours] = [100, 15_000, 180_000, 6]
+const seriesCount = 100
+const intervalMs = 15_000
+const requestMs = 180_000
+const hours = 6
 const written = (seriesCount * hours * hourMs) / intervalMs
 
 /** A receiver that is down until `start` is called. */

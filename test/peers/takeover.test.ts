@@ -95,7 +95,8 @@ describe.skipIf(missing !== '')(`the directory of a Prometheus that was killed${
   function difference(got: readonly string[], expected: readonly string[]): string | null {
     const at = expected.findIndex((line, i) => line !== got[i])
     if (at < 0 && got.length === expected.length) return null
-    const [a, b] = [got[at] ?? '', expected[at] ?? '']
+    const a = got[at] ?? ''
+    const b = expected[at] ?? ''
     let same = 0
     while (same < a.length && a[same] === b[same]) same++
     const part = (text: string): string => `${text.slice(0, 80)} … ${text.slice(Math.max(0, same - 60), same + 120)} (${text.length})`

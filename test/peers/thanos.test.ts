@@ -42,7 +42,8 @@ async function fill(bucket: Bucket): Promise<void> {
   const counters = [0, 0, 0]
   let observed = 0
   for (let at = 0; at < days; at++) {
-    const [minTime, maxTime] = [startMs + at * day, startMs + (at + 1) * day]
+    const minTime = startMs + at * day
+    const maxTime = startMs + (at + 1) * day
     const times = Array.from({ length: 720 }, (_, i) => minTime + i * 120_000 + 7_000)
     const rows = counters.map((_, host) => ({
       labels: { __name__: 'requests_total', instance: `host-${host}` },
@@ -79,7 +80,8 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
   const home = new ServerHome({ config: 'global: { external_labels: { cluster: us } }' })
   /** A bucket in a directory, and the file that names it. */
   const newBucket = (name: string) => {
-    const [directory, config] = [join(path, name), join(path, `${name}.yml`)]
+    const directory = join(path, name)
+    const config = join(path, `${name}.yml`)
     nodeDisk().makeDirectory(directory)
     nodeDisk().write(config, new TextEncoder().encode(`type: FILESYSTEM\nconfig: { directory: ${directory} }\n`))
     return { bucket: new DirectoryBucket(nodeDisk(), directory), config }
@@ -207,7 +209,8 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
       await scraped.scrape(12)
       const minio = await startMinio()
       onTestFinished(() => minio.close())
-      const [config, yaml] = [join(path, 'minio.yml'), s3Yaml(minio.endpoint, minio.key, minio.secret, 'renamed')]
+      const config = join(path, 'minio.yml')
+      const yaml = s3Yaml(minio.endpoint, minio.key, minio.secret, 'renamed')
       writeFileSync(config, yaml)
       const bucket = bucketOf(yaml, testPorts(nodeClock(), nodeDisk(), nodeHttp({ environment: {}, userAgent: 'test' })))
       for await (const page of written.list('')) for (const { key } of page) await bucket.put(key, uploadOf(await written.get(key)))
@@ -268,10 +271,8 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     for (const query of queries) {
       const tolerance = increases.has(query) ? increaseTolerance : 1e-9
       const resolution = increases.has(query) ? { max_source_resolution: '0s' } : {}
-      const [theirs, mine] = [
-        await ask(thanos.url, query, stepMs, resolution),
-        await ask(server.url, query, stepMs, { max_source_resolution: 'auto' }),
-      ]
+      const theirs = await ask(thanos.url, query, stepMs, resolution)
+      const mine = await ask(server.url, query, stepMs, { max_source_resolution: 'auto' })
       expect(Object.keys(mine).length, query).toBeGreaterThan(0)
       expect(Object.keys(mine).sort(), query).toEqual(Object.keys(theirs).sort())
       for (const [name, values] of Object.entries(theirs)) {

@@ -75,7 +75,8 @@ describe.skipIf(process.env['LONG'] !== '1')('topologies (LONG=1 starts their se
   }, 60_000)
 
   it('two data centres see the sums of each other', async () => {
-    const [east, west] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
+    const east = `127.0.0.1:${await freePort()}`
+    const west = `127.0.0.1:${await freePort()}`
     const places = { 'localhost:9091': east, 'localhost:9092': west, 'localhost:9100': await application(), 'localhost:9101': await application() } // prettier-ignore
     const both = await Promise.all([
       run('data-centre-east.yml', { ...places, self: east }, receives),

@@ -182,11 +182,13 @@ describe.skipIf(missingPrograms(promtool))('blocks and promtool (skipped where i
   })
 
   it.each([1, 2, 3, 4, 500])('a block of %i series that was created there passes the check in a bucket', async (series) => {
-    const [input, path] = [join(directory, 'checked.om'), join(directory, `checked-${series}`)]
+    const input = join(directory, 'checked.om')
+    const path = join(directory, `checked-${series}`)
     const lines = Array.from({ length: series }, (_, i) => `m{a="${'x'.repeat(series % 7)}${i}",b="${i % 3}"} ${i} ${start / 1000}\n`)
     writeFileSync(input, `${lines.join('')}# EOF\n`)
     run('tsdb', 'create-blocks-from', 'openmetrics', input, path)
-    const [disk, { bucket }] = [nodeDisk(), new HistoryWorld()]
+    const disk = nodeDisk()
+    const { bucket } = new HistoryWorld()
     const block = join(
       path,
       disk.list(path).find((name) => name.length === 26),

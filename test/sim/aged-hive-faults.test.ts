@@ -59,7 +59,8 @@ it.each(variants([0.9, 1]))(
     await old.maintain()
     await old.settle()
     await repair(old, 'a')
-    const [files, sizes] = [new Map(), []]
+    const files = new Map()
+    const sizes = []
     for (const { name, storage } of old.world.nodes) {
       const disk = old.world.disk(name)
       makeDurableDirectory(disk, '/backup')

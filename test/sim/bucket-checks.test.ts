@@ -32,7 +32,8 @@ async function uploaded(kind) {
 /** Changes the first chunk, the symbols, or the first key of the description. */
 function flip({ store: { disk } }, { ulid }, file) {
   if (file === null) return
-  const [path, at] = [`/bucket/${ulid}/${file}`, file === 'meta.json' ? 5 : 14]
+  const path = `/bucket/${ulid}/${file}`
+  const at = file === 'meta.json' ? 5 : 14
   disk.damage(path, at, Uint8Array.of(disk.read(path)[at] ^ 1))
 }
 
@@ -48,7 +49,8 @@ async function expectAllInBucket(server, block) {
   expect(localFromMs(server)).toBeGreaterThanOrEqual(block.maxTime)
   for (const node of server.system.nodes) for (const name of 'ab') expect(await server.count(name, node)).toEqual([server.written])
   // The first chunk of a hive belongs to one of the simulator's own series, so all chunks are read
-  const [catalog, lines] = [await server.catalog(), []]
+  const catalog = await server.catalog()
+  const lines = []
   const staying = { ...catalog, blocks: stayingBlocks(catalog.entries) }
   await verifyBucket(server.store.bucket, staying, true, server.node, '/verify', (line) => lines.push(line))
   expect(lines).toEqual([expect.stringContaining('blocks are good')])
@@ -57,7 +59,8 @@ async function expectAllInBucket(server, block) {
 
 /** Counts how often the first chunk file of each block is opened for reading. */
 function countReads({ store: { disk } }) {
-  const [reads, open] = [new Map(), disk.open.bind(disk)]
+  const reads = new Map()
+  const open = disk.open.bind(disk)
   disk.open = (path, mode, ...more) => {
     if (mode === 'read' && path.endsWith('/chunks/000001')) reads.set(path.split('/')[2], (reads.get(path.split('/')[2]) ?? 0) + 1)
     return open(path, mode, ...more)

@@ -9,7 +9,9 @@ import { hour } from '../support/buckets/history.ts'
 import { advanceTogether, aged, newStore, Scraped, together } from '../support/buckets/scraped.ts'
 import { reloadLabels } from '../support/buckets/servers.ts'
 
-const [eu, us, staging] = [{ cluster: 'eu' }, { cluster: 'us' }, { env: 'staging' }]
+const eu = { cluster: 'eu' }
+const us = { cluster: 'us' }
+const staging = { env: 'staging' }
 const refused = expect.stringContaining('promhive tool bucket release --label=cluster=eu')
 const owners = async (server) => (await server.catalog()).deletions.map(({ owner }) => owner.join('='))
 /** Long enough for the samples of the start to be only in the bucket. */
@@ -38,7 +40,8 @@ describe('a server that moves into the bucket of another one', () => {
   }
 
   it.each([[[]], [['--history.delete-other-servers']]])('deletes nothing there: %j', async (flags) => {
-    const [resident, moved] = [await aged(), await aged(newStore(flags))]
+    const resident = await aged()
+    const moved = await aged(newStore(flags))
     await moved.delete('b')
     await moveIn(moved, resident, us, flags)
     expect(await resident.count('b{cluster=""}')).toEqual([resident.written])
@@ -46,7 +49,8 @@ describe('a server that moves into the bucket of another one', () => {
   })
 
   it.each([us, eu])('takes none of its deletions, with the labels %j', async (labels) => {
-    const [resident, moved] = [await aged(), await aged()]
+    const resident = await aged()
+    const moved = await aged()
     await resident.delete('b')
     await moveIn(moved, resident, labels)
     expect(await moved.localCount('b')).toBe(await moved.localCount('a'))
@@ -54,7 +58,8 @@ describe('a server that moves into the bucket of another one', () => {
   })
 
   it('does not replace it while it is down', async () => {
-    const [resident, moved] = [await aged(), await aged()]
+    const resident = await aged()
+    const moved = await aged()
     await moved.delete('b')
     await moveIn(moved, resident, eu)
     await moved.scrape(2)
@@ -225,7 +230,8 @@ it('a server that returns to its bucket with labels from another one warns until
 
 it('a rename takes no blocks from a server that is running, or from an unrelated one', async () => {
   const original = await aged()
-  const [copy, other] = [await copyOf(original, 'backup', staging), await aged(original.store.sharedWith(us))]
+  const copy = await copyOf(original, 'backup', staging)
+  const other = await aged(original.store.sharedWith(us))
   await together([copy, original, other], 0.25)
   // Simulated servers renew their claims less often than real ones
   await original.system.crash()
@@ -305,7 +311,9 @@ it('a copy of a running server stores no deletion, although it has the last toke
 })
 
 it('a copy of one server of a pair counts the past of the pair once', async () => {
-  const [store, flags, pair] = [newStore(), ['--query.replica-label=replica'], []]
+  const store = newStore()
+  const flags = ['--query.replica-label=replica']
+  const pair = []
   for (const replica of ['a', 'b']) pair.push(await aged(store.sharedWith({ ...eu, replica }, flags)))
   const copy = new Scraped(pair[0].system.on(store.sharedWith({ ...staging, replica: 'a' }, flags)))
   await copy.startOn(await pair[0].system.snapshot())

@@ -19,7 +19,8 @@ it.each(variants(['server', 'hive']))('a %s recovers by itself', { timeout: 600_
   server.burst = 5
   server.store.isAway = true
   for (const [i, { disk }] of server.system.nodes.entries()) {
-    const [totalBytes, space] = [2.5e6 + i * 2e5, disk.space.bind(disk)]
+    const totalBytes = 2.5e6 + i * 2e5
+    const space = disk.space.bind(disk)
     disk.setFree(totalBytes)
     disk.space = () => ({ ...space(), totalBytes })
   }

@@ -136,7 +136,8 @@ class Life {
       for (const [name, time] of this.deleted.splice(-3)) await this.write([name], Number(time))
     },
     backfill: async () => {
-      const [name, endMs] = [this.pick(changed), this.anyTime() - 2 * this.rangeMs]
+      const name = this.pick(changed)
+      const endMs = this.anyTime() - 2 * this.rangeMs
       const times = [3, 2, 1, 0].map((i) => endMs - (i * this.rangeMs) / 2).filter((time) => !this.samples.has(`${name} ${time}`))
       const rows = [{ labels: { __name__: name, job: 'test' }, samples: times.map((time) => [time, this.add(name, time)]) }]
       const ulid = ulidFrom(this.nowMs, 'backfill')
@@ -190,14 +191,16 @@ class Life {
     damage: async () => {
       const stored = await this.alsoLocal()
       if (stored.length === 0) return
-      const [{ ulid }, files] = [this.pick(stored), ['index', 'chunks/000001', 'meta.json']]
+      const { ulid } = this.pick(stored)
+      const files = ['index', 'chunks/000001', 'meta.json']
       for (const file of this.rng.chance(0.3) ? files : [this.pick(files)]) await withPatches(this.store.bucket).remove(`${ulid}/${file}`)
       this.isUnsettled = true
     },
     changedByte: async () => {
       const stored = await this.alsoLocal()
       if (stored.length === 0) return
-      const [{ ulid }, { disk }] = [this.pick(stored), this.store]
+      const { ulid } = this.pick(stored)
+      const { disk } = this.store
       const path = `/bucket/${isPatch(ulid) ? 'promhive/patches/' : ''}${ulid}/${this.pick(['index', 'chunks/000001'])}`
       // In the symbols or the first chunk
       disk.damage(path, 14, Uint8Array.of(disk.read(path)[14] ^ 1))
@@ -281,7 +284,8 @@ class Life {
     if (warnings.some((text) => text.startsWith('deleted samples may be shown')) && this.story.at(-1).includes('restore'))
       for (const [key, value] of found) if (this.deletedValues.has(value)) found.delete(key)
     this.compare(found, startMs, nowMs, warnings.length > 0)
-    const [name, stepMs] = [this.pick(changed), this.rangeMs / 2]
+    const name = this.pick(changed)
+    const stepMs = this.rangeMs / 2
     if (warnings.length > 0 || startMs + stepMs > nowMs) return warnings
     const sums = new Map()
     for (const [time, value] of result.filter(({ metric }) => metric.__name__ === name).flatMap(points)) {
@@ -361,7 +365,9 @@ class Life {
 const lateMs = 1_000 * hour
 
 it.each(seeds(3))('a server, seed %i', { timeout: 300_000 }, async (seed) => {
-  const [rng, store, rangeMs] = [seededRng(seed), new HiveBucket(['--delete-delay=4h'], hour / 3), 2 * hour]
+  const rng = seededRng(seed)
+  const store = new HiveBucket(['--delete-delay=4h'], hour / 3)
+  const rangeMs = 2 * hour
   const blocks = { ...smallWorld.blocks, maxBlockMs: 3 * rangeMs, retentionMs: [4, 12][seed % 2] * rangeMs }
   const options = { shards: 4, workers: 1 + (seed % 3), chunkRangeMs: rangeMs, blocks, outOfOrderTimeWindowMs: lateMs }
   const server = new BucketServer(store, 1_700_000_000_000, options)
@@ -370,7 +376,9 @@ it.each(seeds(3))('a server, seed %i', { timeout: 300_000 }, async (seed) => {
 })
 
 it.each(seeds(1))('a hive, seed %i', { timeout: 300_000 }, async (seed) => {
-  const [rng, store, rangeMs] = [seededRng(seed), new HiveBucket(), 42_000]
+  const rng = seededRng(seed)
+  const store = new HiveBucket()
+  const rangeMs = 42_000
   const blocks = { ...smallWorld.blocks, maxBlockMs: 3 * rangeMs, retentionMs: 7 * rangeMs }
   const options = { shards: 4, chunkRangeMs: rangeMs, storage: { blocks, outOfOrderTimeWindowMs: lateMs } }
   const hive = new BucketHive(store, rng.fork(), options)

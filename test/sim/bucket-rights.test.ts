@@ -9,7 +9,8 @@ import { hour } from '../support/buckets/history.ts'
 import { newStore, Scraped, together } from '../support/buckets/scraped.ts'
 import { BucketServer, reloadLabels } from '../support/buckets/servers.ts'
 
-const [eu, us] = [{ cluster: 'eu' }, { cluster: 'us' }]
+const eu = { cluster: 'eu' }
+const us = { cluster: 'us' }
 const start = (store = newStore()) => Scraped.server(store, { retentionMs: 4 * hour, maxBlockMs: 2 * hour })
 const refusing = (refuses, flags = []) => Object.assign(newStore(flags), { refuses })
 const createOnly = (right) => right === 'overwrite' || right === 'delete'
@@ -93,7 +94,8 @@ it('a server with an empty disk starts while its bucket is down', async () => {
 })
 
 it.each(['is up', 'is down'])('a deletion on a trial spares the blocks of a Prometheus that starts while the bucket %s', async (state) => {
-  const [real, trial] = [await start(), await start()]
+  const real = await start()
+  const trial = await start()
   await together([real, trial], 1)
   const blocks = (await real.system.snapshot()).filter(([path]) => !path.includes('/origin/'))
   await trial.delete('b')

@@ -65,7 +65,8 @@ describe('rules', () => {
 })
 
 describe('new external labels', () => {
-  const [from, to] = [{ cluster: 'eu' }, { cluster: 'eu', env: 'prod' }]
+  const from = { cluster: 'eu' }
+  const to = { cluster: 'eu', env: 'prod' }
   const question = expect.stringContaining('bucket rename --from=cluster=eu --to=cluster=eu --to=env=prod')
   const doubled = expect.stringContaining('may be counted twice')
 
@@ -202,7 +203,9 @@ describe('new external labels', () => {
   })
 
   it('of both servers of a pair keep them partners', async () => {
-    const [store, flags, pair] = [newStore(), ['--query.replica-label=replica'], []]
+    const store = newStore()
+    const flags = ['--query.replica-label=replica']
+    const pair = []
     for (const replica of ['a', 'b']) pair.push(await aged(store.sharedWith({ ...from, replica }, flags)))
     for (const server of pair) {
       await restart(server, { ...server.store.labels, ...to })
@@ -212,7 +215,9 @@ describe('new external labels', () => {
   })
 
   it.each(['follows', 'is retired', 'stays apart'])('of one server of a pair are reported until the other one %s', async (outcome) => {
-    const [store, flags, pair] = [newStore(), ['--query.replica-label=replica'], []]
+    const store = newStore()
+    const flags = ['--query.replica-label=replica']
+    const pair = []
     for (const replica of ['a', 'b']) pair.push(await aged(store.sharedWith({ ...from, replica }, flags)))
     const [a, b] = pair
     await reloadLabels(a.system, { ...to, replica: 'a' })

@@ -108,7 +108,9 @@ it.each([false, true])('it reaches samples that are being handed over (their nod
   while (world.node('a') === null) await world.clock.step()
   // Holds back a reading of the ledgers until it is out of date
   const { holders, appender } = world.node('a').storage
-  const [requestAll, isRead, isDeleted] = [holders.requestAll.bind(holders), Promise.withResolvers(), Promise.withResolvers()]
+  const requestAll = holders.requestAll.bind(holders)
+  const isRead = Promise.withResolvers()
+  const isDeleted = Promise.withResolvers()
   holders.requestAll = (...request) => requestAll(...request).finally(() => (isRead.resolve(), isDeleted.promise))
   await world.run(isRead.promise)
   await hive.delete('3', 0, Infinity, world.node('b'))

@@ -13,7 +13,8 @@ import { openPairLog } from '../../src/server/storage/pair-log.ts'
 import { blockNames } from '../../src/tsdb/block/directory.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 
-const [stepMs, seriesCount] = [60_000, 300]
+const stepMs = 60_000
+const seriesCount = 300
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
 const question = { matchers: [{ name: '__name__', kind: '=', value: 'm' }], startMs: 0, endMs: 2e12, samplesMax: 1e6 }
 
@@ -50,6 +51,7 @@ it('the second backlog fills only what the first one lacks', async () => {
   const stored = (await world.run(storage.workers.requestAll(operations.samples, question))).flat()
   world.end()
   expect(stored).toHaveLength(seriesCount)
-  const [whole, filled] = ['0'.repeat(43), '0'.repeat(20) + '1'.repeat(8) + '0'.repeat(13)]
+  const whole = '0'.repeat(43)
+  const filled = '0'.repeat(20) + '1'.repeat(8) + '0'.repeat(13)
   for (const { labels, values } of stored) expect(values.join('')).toBe(labels[3] === '0' ? filled : whole)
 })

@@ -22,7 +22,8 @@ function expectCounters(samples, gapMsMax: number): void {
 
 describe.each(Array.from({ length: isLong ? 48 : 4 }, (_, seed) => seed))('seed %i', (seed) => {
   const stepMs = [15_000, 2_000, 30_000, 5_000][seed % 4]
-  const [queues, nodes] = [1 + (seed % 3), seed % 5 < 3 ? 1 : 3]
+  const queues = 1 + (seed % 3)
+  const nodes = seed % 5 < 3 ? 1 : 3
   const endMs = 45 * stepMs + 240_000
   /** By then the servers are known to be a pair. */
   const settledMs = 4 * stepMs + 20_000
@@ -68,7 +69,8 @@ describe.each(Array.from({ length: isLong ? 48 : 4 }, (_, seed) => seed))('seed 
 
   it.each(['no', 'the first', 'the second'])('the store is down, and %s server loses its backlog', async (which) => {
     const rng = seededRng(seed)
-    const [fromMs, toMs] = [endMs / 3, (endMs * 2) / 3]
+    const fromMs = endMs / 3
+    const toMs = (endMs * 2) / 3
     const faults = ['the first', 'the second'].map((name, i) => ({
       replica: i + 1,
       kind: name === which ? 'down' : 'held',
@@ -125,7 +127,8 @@ it('a series that pauses after its first sample still fails over', async () => {
 })
 
 it('pairs with equal targets and replicas that differ in an unusual label fail over separately', async () => {
-  const [x, y] = [{ labels: { ship: 'x' } }, { labels: { ship: 'y' } }]
+  const x = { labels: { ship: 'x' } }
+  const y = { labels: { ship: 'y' } }
   const samples = await stored([...scrapes(1, 0, 600, x), ...scrapes(2, 7, 607, x), ...scrapes(1, 3, 303, y), ...scrapes(2, 11, 611, y)])
   expect(flawsOf(of(samples, 'depth p0 y')).gapMs).toBeLessThanOrEqual(45_000)
   expect(of(samples, 'depth p0 y').at(-1).timeMs).toBe(611_000)
@@ -159,7 +162,8 @@ it.each([
   ['team', new Scope([matcherOfValues('team', ['x', 'y'])])],
   ['vm_account_id', null],
 ])('tenants that are named by the label %s of their series have separate elections', async (name, scope) => {
-  const [x, y] = [{ labels: { [name]: 'x' } }, { labels: { [name]: 'y' } }]
+  const x = { labels: { [name]: 'x' } }
+  const y = { labels: { [name]: 'y' } }
   const events = [...scrapes(1, 0, 600, x), ...scrapes(2, 7, 607, x), ...scrapes(1, 3, 303, y), ...scrapes(2, 11, 611, y)]
   const samples = await stored([...events, ...scrapes(2, 401, 416, { ...y, series: 'brief p0' })].map((one) => ({ ...one, scope })))
   expect(flawsOf(of(samples, 'depth p0 y')).gapMs).toBe(15_000)

@@ -10,9 +10,12 @@ const server =
       const time = from + i * step
       return { atMs: (at ?? time + late) * 1000, replica, node: 0, samples: [{ series, timeMs: time * 1000, value }], ...more }
     })
-const [a, b] = [server(1), server(2)]
+const a = server(1)
+const b = server(2)
 const restart = (kind: string, at: number) => ({ restart: kind, atMs: at * 1000 })
-const [up, down, marker] = [{ series: 'up p0' }, { series: 'up p0', value: 0 }, { value: null }]
+const up = { series: 'up p0' }
+const down = { series: 'up p0', value: 0 }
+const marker = { value: null }
 /** Another target, which shows that the servers are a pair. */
 const other = { series: 'x p1' }
 /** Reads before the held samples are overdue. */
@@ -23,7 +26,9 @@ async function play(events, { step = 15, ...options } = {}): Promise<string> {
   const runs = []
   for (const { series, timeMs, value } of await stored(events.flat(), options)) {
     if (series !== 'x p0') continue
-    const [name, time, last] = [['end', 'a', 'b'][value ?? 0], timeMs / 1000, runs.at(-1)]
+    const name = ['end', 'a', 'b'][value ?? 0]
+    const time = timeMs / 1000
+    const last = runs.at(-1)
     if (last?.name === name && last.to + step === time) last.to = time
     else runs.push({ name, from: time, to: time })
   }

@@ -16,7 +16,9 @@ import { openPairLog } from '../../src/server/storage/pair-log.ts'
 import { flawsOf, pairFaults, pairSamples } from '../support/storage/ha-pair.ts'
 import { compressed, encodeV1, encodeV2, withStaleMarkers } from '../support/remote-write.ts'
 
-const [stepMs, endMs, seriesCount] = [5_000, 240_000, 3]
+const stepMs = 5_000
+const endMs = 240_000
+const seriesCount = 3
 const isLong = process.env['LONG'] === '1'
 const seeds = Array.from({ length: isLong ? 8 : 1 }, (_, seed) => seed)
 const question = { matchers: [{ name: '__name__', kind: '=', value: 'read_ms' }], startMs: 0, endMs: 2e12, samplesMax: 1e6 }

@@ -10,7 +10,8 @@ import { isLong } from '../support/long-tests.ts'
 
 const runs = Number(process.env['RUNS'] ?? (isLong ? 5 : 1))
 const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], startMs: 0, endMs: Infinity, samplesMax: 1e6 }
-const [rounds, roundMs] = [100, 200]
+const rounds = 100
+const roundMs = 200
 
 const loseStorage = (world) => world.nats.loseAll()
 const interrupt = (world, begin, end) => {

@@ -46,7 +46,8 @@ it('drops a copy that is larger than its source has reported, and keeps its own 
       replicas: [0, 1, 2, 3].map((shard) => [shard, 1, 0]),
     }))
   const { membership } = world.node('c')
-  const [replicas, blocks] = [replicasOf(world, 3), blockNames(world.disk('c'), '/data')]
+  const replicas = replicasOf(world, 3)
+  const blocks = blockNames(world.disk('c'), '/data')
   await world.clock.advance(2_000)
   await setRetention(world, 'c', { retentionBytes: Math.ceil(1.2 * usedBytes(membership.diskOf(3))) })
   await world.run(membership.drain(1))

@@ -19,7 +19,8 @@ it.each(process.env['LONG'] === '1' ? cases : few)(
     const { world, workload } = await runningHive(3, names)
     const { clock } = world
     await clock.advance(30_000)
-    const [sinceMs, startMs] = [clock.monotonicMs() - 10_000, clock.nowMs() - 10_000]
+    const sinceMs = clock.monotonicMs() - 10_000
+    const startMs = clock.nowMs() - 10_000
     await world.run(world.node(name).roles.stop())
     await clock.advance(endingMs)
     world.crash(name)

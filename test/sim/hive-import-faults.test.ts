@@ -63,7 +63,9 @@ it('a block that overwrites one of the same name is imported, and the other is r
   const hive = await hiveOf('ab')
   await hive.write(3)
   await hive.wait(11)
-  const [disk, [own], other] = [hive.world.disk('a'), hive.blocks('a'), hive.backfill('a')]
+  const disk = hive.world.disk('a')
+  const [own] = hive.blocks('a')
+  const other = hive.backfill('a')
   writeMeta(disk, other, { ...readMeta(disk, other), ulid: readMeta(disk, own).ulid, shard: { shard: 0, generation: 1 } })
   copy(disk, other, disk, own)
   disk.remove(other)
@@ -74,7 +76,8 @@ it('a block that overwrites one of the same name is imported, and the other is r
 
 it('an incomplete block of a single server is reported until it is complete', async () => {
   const hive = await hiveOf('ab')
-  const [disk, path] = [hive.world.disk('a'), hive.backfill('a')]
+  const disk = hive.world.disk('a')
+  const path = hive.backfill('a')
   writeMeta(disk, path, { ...readMeta(disk, path), shard: { shard: 3, generation: 1 } })
   disk.rename(`${path}/index`, '/index')
   await hive.wait(35)
@@ -89,7 +92,8 @@ it('an upgrade imports neither the remains of a replica nor a foreign block that
   const { world } = hive
   await hive.write(3)
   await hive.wait(11)
-  const [blocks, foreign] = [hive.blocks('a'), hive.backfill('a')]
+  const blocks = hive.blocks('a')
+  const foreign = hive.backfill('a')
   for (const path of [blocks[0], foreign]) copy(world.disk('a'), path, world.disk('c'), `/old${path}`)
   await hive.maintain()
   await hive.wait(30)

@@ -25,7 +25,8 @@ async function hiveOf(names: string, retentionBytes = 0, shards = 4) {
 
 /** Writes a foreign block with values that do not compress. */
 function backfill(hive, window: number, series = ids) {
-  const [rng, minTime] = [seededRng(window), hive.startMs - (windows - window) * windowMs]
+  const rng = seededRng(window)
+  const minTime = hive.startMs - (windows - window) * windowMs
   const samples = () => Array.from({ length: samplesPerSeries }, (_, k) => [minTime + k, rng.next()])
   const rows = series.map((id) => ({ labels: { __name__: 'old', id }, samples: samples() }))
   writeBlock(hive.world.disk('a'), '/data', rows, { minTime })

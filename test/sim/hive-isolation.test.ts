@@ -20,7 +20,8 @@ async function scrapingHive(replicas = 2) {
   await world.clock.advance(20_000)
   world.network.faults.latencyMs = [1, 60]
   for (const { name, storage } of world.nodes) {
-    const [appender, { clock }] = [storage.appender.lingering(), world.machine(name)]
+    const appender = storage.appender.lingering()
+    const { clock } = world.machine(name)
     const handles = Uint32Array.from({ length: series }, (_, i) => appender.open(['__name__', 'scraped', 'i', `${i}`, 'node', name]))
     const scrape = () => {
       const timeMs = Math.floor(clock.nowMs())

@@ -30,7 +30,8 @@ async function live(hive: StoredHive, rng) {
     },
     async backfill() {
       const { name, storage } = pick(members())
-      const [disk, path] = [world.disk(name), hive.backfill(name)]
+      const disk = world.disk(name)
+      const path = hive.backfill(name)
       if (rng.chance(0.3)) {
         // As if it came from the snapshot of a single server
         writeMeta(disk, path, { ...readMeta(disk, path), shard: { shard: rng.below(4), generation: 1 } })

@@ -56,7 +56,8 @@ it.each([
 ])('node %s with a slow %s loses its work and its leadership, but no replica', async (name, part, delays) => {
   const { world, membership, serve, status, idle } = await hiveOf()
   const replicas = () => status().shards.map(({ ready }) => ready.toSorted())
-  const [before, replicasBefore] = [await serve(10), replicas()]
+  const before = await serve(10)
+  const replicasBefore = replicas()
   Object.assign(world.machine(name), delays)
   await serve(26)
   expectQuick(await serve(10), before)

@@ -70,7 +70,8 @@ async function race(seed) {
   const read = async (name) => {
     for (; pauseMs < Infinity; await clock.sleep(1 + rng.below(Math.min(5 * pauseMs, 5_000)))) {
       const wanted = Array.from(acked, ([writer, { readable }]) => [writer, readable.slice()])
-      const [gaps, atMs] = [new Gaps({ startMs: 0 }), clock.monotonicMs()]
+      const gaps = new Gaps({ startMs: 0 })
+      const atMs = clock.monotonicMs()
       const node = world.node(name)
       world.machine(name).pass(() => {
         const response = node?.storage.holders.requestAll(operations.samples, everything, undefined, gaps)

@@ -38,7 +38,8 @@ function replacing(appender) {
 const writers = {
   'a write request': (appender) => replacing(appender.receiving()),
   'a scrape, followed by a sample for one shard': (appender) => {
-    const [scrape, other] = [replacing(appender.lingering()), appender.open(['__name__', 'other'])]
+    const scrape = replacing(appender.lingering())
+    const other = appender.open(['__name__', 'other'])
     return (version, timeMs) => Promise.all([scrape(version, timeMs), appender.append(batchOf([other], timeMs, () => 1))])
   },
   'a recording rule': (appender) => {
@@ -87,7 +88,8 @@ describe.each([
 ])('%s', (_, start) => {
   it.each(Object.keys(writers))('%s is seen whole or not at all', async (kind) => {
     const { world, appender, readers, pause } = await start()
-    const [write, rng] = [writers[kind](appender), seededRng(2)]
+    const write = writers[kind](appender)
+    const rng = seededRng(2)
     await world.run(write(0, world.clock.nowMs()))
     for (let version = 1; version <= 15; version++) {
       await world.clock.advance(100)

@@ -30,7 +30,8 @@ it.each(['none', 'snappy'])('reads the log only as fast as it is applied, compre
   const options = { ...smallWorld, shards: 1, walCompression, walSegmentBytes: 4 << 20, snapshotTailUs: Infinity }
   const world = new StorageWorld(simulatedDisk(seededRng(1)), 1_700_000_000_000, options)
   const { appender } = await world.open()
-  const [appends, length] = [100, 150]
+  const appends = 100
+  const length = 150
   for (let n = 0; n < appends; n++) {
     const handles = Uint32Array.from({ length }, (_, i) => appender.open(['__name__', `m${n}_${i}`, 'path', ''.padEnd(2_000, `${i}/`)]))
     await world.run(appender.append({ length, handles, values: new Float64Array(length), times: null, timeMs: 1_700_000_000_000 }))

@@ -44,7 +44,8 @@ it.each(boundaries)('a node that is down while a log passes %d and is trimmed ca
     await world.clock.advance(5000)
   }
   const { storage, membership } = world.node('a')
-  const [model, handles] = [new StorageModel(), openSeries(storage, ['m'])]
+  const model = new StorageModel()
+  const handles = openSeries(storage, ['m'])
   const write = async (count) => {
     for (let i = 0; i < count; i++) {
       await model.append(world, storage, handles, Math.round(world.clock.nowMs()))

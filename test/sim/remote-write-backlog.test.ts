@@ -12,7 +12,8 @@ import { Receiver } from '../../src/simulation/receiver.ts'
 import { parseScript } from '../../src/simulation/script.ts'
 import { isLong, variants } from '../support/long-tests.ts'
 
-const [minuteMs, hourMs] = [60_000, 3_600_000]
+const minuteMs = 60_000
+const hourMs = 3_600_000
 const seed = Number(process.env['SEED'] ?? 1)
 
 function placementOf(id: number): number {

@@ -15,7 +15,8 @@ import { copyState } from '../../src/server/storage/backup-state.ts'
 
 function world() {
   const rng = seededRng(1)
-  const [clock, disk] = [simulatedClock(1e12, promisesOnly()), simulatedDisk(rng)]
+  const clock = simulatedClock(1e12, promisesOnly())
+  const disk = simulatedDisk(rng)
   const random = { bytes: (length) => Uint8Array.from({ length }, () => rng.below(256)) }
   const started = []
   const open = async (directory = '/d', hive = null) => {
@@ -196,7 +197,8 @@ it.each([true, false])('a drained node acknowledges no save; it knows of the dra
       bus: nats.connect(`n${number}`).bus,
       membership: { number, table, isAlive: () => !knows, onChange: () => () => {} },
     })
-  const [member, drained] = [await join(1, tableWith('left')), await join(2, tableWith(knows ? 'left' : 'member'))]
+  const member = await join(1, tableWith('left'))
+  const drained = await join(2, tableWith(knows ? 'left' : 'member'))
   await Promise.all([
     expect(save(drained, 'shop', 'a', 'text')).rejects.toThrow(knows ? 'drained' : 'cannot confirm'),
     clock.advance(60_000),

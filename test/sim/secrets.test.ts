@@ -44,7 +44,8 @@ function simulation(behaviour) {
   const { clock, disk } = world
   const network = simulatedNetwork(clock, rng)
   network.faults.latencyMs = [500, 500]
-  const [shown, sent] = [[], []]
+  const shown = []
+  const sent = []
   const show = (...values) => void shown.push(JSON.stringify(values))
   const logger = { debug: show, info: show, warn: show, error: show, child: (fields) => (show(fields), logger) }
   const checkUrl = (url) =>

@@ -41,7 +41,9 @@ async function start(workers, queryBytes) {
 
 /** Stops tasks at their first pause after a selection. Returns the functions that continue them. */
 function parkTasks() {
-  const [parked, { run }, hold] = [[], WorkerTasks.prototype, vi.spyOn(ReadView.prototype, 'hold')]
+  const parked = []
+  const { run } = WorkerTasks.prototype
+  const hold = vi.spyOn(ReadView.prototype, 'hold')
   vi.spyOn(Budget.prototype, 'takePause').mockReturnValue(true)
   vi.spyOn(WorkerTasks.prototype, 'run').mockImplementation(function (steps, cancelled, done, ...rest) {
     function* untilSelected() {

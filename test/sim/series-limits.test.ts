@@ -66,7 +66,9 @@ it('does not count the start zero of a refused series as a sample', async () => 
   const appender = (await world.open()).appender.receiving()
   await world.run(write(appender, 'a', ['first'], startMs))
   const handle = appender.open(['__name__', 'second', 'job', 'a'])
-  const [handles, values, times] = [Uint32Array.of(handle, handle), Float64Array.of(0, 1), Float64Array.of(startMs - 1, startMs)]
+  const handles = Uint32Array.of(handle, handle)
+  const values = Float64Array.of(0, 1)
+  const times = Float64Array.of(startMs - 1, startMs)
   const batch = { length: 2, handles, values, times, timeMs: 0, zeros: new Map([[handle, new Set([startMs - 1])]]) }
   // The shard refuses it first, then the appender
   for (let i = 0; i < 2; i++) expect(await world.run(appender.append(batch))).toMatchObject({ overLimit: 1 })
@@ -76,7 +78,8 @@ it('the head levels off while series are invented for six windows, and known ser
   const world = worldOf({ memory: withHead(100_000) })
   const storage = await world.open()
   const appender = storage.appender.receiving()
-  let [peak, admitted] = [0, 0]
+  let peak = 0
+  let admitted = 0
   for (let step = 0; step < 72; step++) {
     expect(await world.run(write(appender, 'good', names('good', 30), world.clock.nowMs()))).toMatchObject({ appended: 30 })
     admitted += (await world.run(write(appender, 'bad', names('bad', 100, step * 100), world.clock.nowMs()))).appended

@@ -91,7 +91,8 @@ it.each([1, 3])('a shard whose series have ended does not hold up the others, wi
   const all = [...openSeries(storage, names)]
   const inShards = (...some: number[]) => new Map(all.filter(([, handle]) => some.includes(handle % shards)))
   // shard 7 never has a series
-  const [ended, living] = [inShards(2, 5), inShards(0, 1, 3, 4, 6)]
+  const ended = inShards(2, 5)
+  const living = inShards(0, 1, 3, 4, 6)
   expect(Math.min(ended.size, living.size)).toBeGreaterThan(4)
   /** Both until `endedMs`, then only those that live on. */
   const run = async (endedMs: number, untilMs: number): Promise<void> => {

@@ -26,7 +26,9 @@ it.each([
   const open = () => new Map(['c', 'g', 'h'].map((name) => [name, storage.appender.open(labelsFromObject({ __name__: name }))]))
   let handles = open()
   const append = async (timeMs: number, began: number) => {
-    const [c, g, h] = [handles.get('c')!, handles.get('g')!, handles.get('h')!]
+    const c = handles.get('c')!
+    const g = handles.get('g')!
+    const h = handles.get('h')!
     const histogram = { ...staleHistogram, sum: 1 }
     const batch = {
       length: 2, handles: Uint32Array.of(g, c), values: Float64Array.of(1, 2), times: null, timeMs, startTimes: Float64Array.of(0, began),

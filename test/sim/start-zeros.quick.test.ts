@@ -26,7 +26,8 @@ it.each([
   appender.outOfOrderWindowMs = 60_000
   const handle = appender.open(['__name__', 'c'])
   for (const samples of [[10, 20, 30].map((time) => [1, time, 990 + time]), request]) {
-    const [zeros, columns] = [new StartZeros(), new WriteColumns()]
+    const zeros = new StartZeros()
+    const columns = new WriteColumns()
     for (const [start, time, value] of samples) {
       zeros.before(columns, handle, baseMs + start, baseMs + time)
       columns.add(handle, baseMs + time, value)
@@ -54,7 +55,8 @@ it.each([
   const appender = new PairAppender(storage.appender, options, 100, 100)
   appender.refresh()
   for (const samples of requests) {
-    const [zeros, columns] = [new StartZeros(), new WriteColumns()]
+    const zeros = new StartZeros()
+    const columns = new WriteColumns()
     for (const [replica, start, time, value, name = 'c'] of samples) {
       const handle = appender.openBytes(labelBytes(['__name__', name, ...(replica ? ['replica', replica] : [])]))
       zeros.before(columns, handle, baseMs + start * 1000, baseMs + time * 1000)

@@ -35,7 +35,8 @@ async function begin(more = {}) {
   const options = { ...smallWorld, chunkRangeMs: 7_200_000, snapshotTailUs: 1e9, shards: 8, workers: 8, scaling: {}, compute }
   const world = new StorageWorld(simulatedDisk(seededRng(1)), 1_800_000_000_000, { ...options, ...more })
   const storage = await world.open()
-  const [model, handles] = [new StorageModel(), openSeries(storage, names)]
+  const model = new StorageModel()
+  const handles = openSeries(storage, names)
   const append = async () => {
     await world.clock.advance(1_000)
     expect(await model.append(world, storage, handles, world.clock.nowMs())).toBe(true)
@@ -65,7 +66,8 @@ it('keeps losses without finding them again, and which metrics were read', async
   const { world, storage, workers } = await begin()
   await world.run(workers.requestOwner(5, repairOperations.addLoss, { shard: 5, span: { startMs: 0, endMs: 1 }, cause: 'a test' }))
   await world.run(workers.requestAll(operations.samples, { ...everything, matchers: [{ name: '__name__', kind: '=', value: names[0] }] }))
-  const [{ all, found }, [queried]] = [workers.losses, await world.run(workers.requestAll(operations.queriedMetrics, names))]
+  const { all, found } = workers.losses
+  const [queried] = await world.run(workers.requestAll(operations.queriedMetrics, names))
   expect([all.length, queried.lastMs[0]]).toEqual([1, world.clock.nowMs()])
   await world.clock.advance(1_000)
   for (const count of [8, 2]) expect(await world.run(resize(world, storage, count))).toBeNull()

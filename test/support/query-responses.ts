@@ -11,7 +11,8 @@ export type Numbers = ReadonlyMap<string, readonly string[]>
 
 function near(a: string, b: string): boolean {
   if (a === b) return true
-  const [x, y] = [Number(a), Number(b)]
+  const x = Number(a)
+  const y = Number(b)
   return x === y || Math.abs(x - y) <= 1e-9 * Math.max(1, Math.abs(x), Math.abs(y))
 }
 

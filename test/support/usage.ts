@@ -24,7 +24,8 @@ export function cpuByThread(pid: number): Map<string, number> {
 export function cpuStopwatch(pid: number): () => number {
   const msOf = (thread: string): number => parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8')) / 1e6
   const byThread = () => new Map(readdirSync(`/proc/${pid}/task`).map((thread) => [thread, msOf(thread)]))
-  const [seconds, before] = [cpuOf(pid), byThread()]
+  const seconds = cpuOf(pid)
+  const before = byThread()
   return () => {
     const after = byThread()
     if (before.keys().some((thread) => !after.has(thread))) return (cpuOf(pid) - seconds) * 1_000

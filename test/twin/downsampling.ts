@@ -8,7 +8,8 @@ import { nodeDisk } from '../../src/ports/node/disk.ts'
 
 /** Adds points of 5 minutes for each raw block. */
 export async function downsample(directory: string): Promise<void> {
-  const [disk, clock] = [nodeDisk(), nodeClock()]
+  const disk = nodeDisk()
+  const clock = nodeClock()
   const deps = { bucket: new DirectoryBucket(disk, directory), disk, clock, logger: silentLogger, directory: `${directory}-compacting` }
   for (const block of (await new CatalogReader(deps.bucket, clock).read()).blocks) {
     if (block.resolutionMs > 0) continue

@@ -121,7 +121,10 @@ export class History {
   #advance(series: Series, untilMs: number): WireSeries {
     const rng = this.#rng
     const labels = Object.entries(series.labels).sort(([a], [b]) => (a < b ? -1 : 1))
-    const [samples, histograms, exemplars, late] = [[], [], [], []]
+    const samples = []
+    const histograms = []
+    const exemplars = []
+    const late = []
     while (series.nextMs < untilMs) {
       const hasEnded = series.nextMs >= series.untilMs
       const isStale = hasEnded || (series.isSent && series.kind !== 'bucket' && rng.chance(0.005))

@@ -102,7 +102,8 @@ async function total({ url }: Server, name: string): Promise<number> {
 }
 
 it.skipIf(env['TWIN'] !== '1' || referenceMissing || natsMissing)('a pair is as good as one server', { timeout: 900_000 }, async () => {
-  const [nats, bucket] = [await startNats(), temporaryDirectory()]
+  const nats = await startNats()
+  const bucket = temporaryDirectory()
   const exporter = await Exporter.start(({ url }, response) =>
     response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(page(Number(url.slice(1)))),
   )

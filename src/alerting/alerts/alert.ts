@@ -133,9 +133,11 @@ export function mergeAlert(before: Alert, next: Alert, nowMs: number): Alert {
 
 /** The order of alerts in notifications: by job, by instance, then by their labels. */
 export function compareAlerts(a: Alert, b: Alert): number {
-  const [x, y] = [a.identity.labels, b.identity.labels]
+  const x = a.identity.labels
+  const y = b.identity.labels
   for (const name of ['job', 'instance']) {
-    const [left, right] = [labelValue(x, name), labelValue(y, name)]
+    const left = labelValue(x, name)
+    const right = labelValue(y, name)
     if (left === right) continue
     return left === '' ? 1 : right === '' ? -1 : compareText(left, right)
   }

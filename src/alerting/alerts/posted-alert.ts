@@ -26,7 +26,8 @@ export function completeAlert(
   options: Readonly<{ nowMs: number; resolveTimeoutMs: number; identityOf: (labels: Labels) => AlertIdentity }>,
 ): Alert {
   const { nowMs, resolveTimeoutMs, identityOf } = options
-  const [start, end] = [given(startsAt), given(endsAt)]
+  const start = given(startsAt)
+  const end = given(endsAt)
   return {
     identity: identityOf(labels),
     annotations,

@@ -14,7 +14,8 @@ import type { EventOutput, KafkaOutputOptions } from './output.ts'
 const lingerMs = 5
 /** Below the default limit of a broker, 1 MB. */
 const batchBytesMax = 512 << 10
-const [retryMs, retryMsMax] = [250, 5_000]
+const retryMs = 250
+const retryMsMax = 5_000
 /** How long `close` waits for events that have not been delivered. */
 const closingMsMax = 10_000
 /** Events that Alertmanager's Kafka client buffers in addition to `buffer_size`. */

@@ -97,7 +97,8 @@ export class Inhibitor {
   #roles(alert: AlertIdentity): Roles {
     const known = this.#rolesOf.get(alert)
     if (known !== undefined) return known
-    const [source, target] = [this.#sourcesFor(alert.labels), this.#targetsFor(alert.labels)]
+    const source = this.#sourcesFor(alert.labels)
+    const target = this.#targetsFor(alert.labels)
     const roles = source.length + target.length === 0 ? noRoles : { source, target }
     this.#rolesOf.set(alert, roles)
     return roles

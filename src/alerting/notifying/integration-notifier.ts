@@ -193,7 +193,8 @@ export class IntegrationNotifier {
   /** All waiting peers see a lease end at once, so they take short turns afterwards, in which the next one announces its request. */
   async #waitForPeers(round: Round): Promise<void> {
     const { clock, peer } = this.#deps
-    const [sinceMs, extraMs] = [clock.monotonicMs(), turnMs(this.#deps) / shortTurnsPerTurn]
+    const sinceMs = clock.monotonicMs()
+    const extraMs = turnMs(this.#deps) / shortTurnsPerTurn
     this.#note(round.group, round.name, round.snapshot, 'waiting', 'another peer is still sending')
     for (let waitMs; (waitMs = this.#untilPeersEndMs(round, extraMs)) > 0 && !this.#ending.isLeaving;)
       await this.#ending.sleep(Math.ceil(waitMs))
@@ -256,7 +257,8 @@ export class IntegrationNotifier {
     reason: string,
     error: string,
   ): void {
-    const [{ clock, incidents }, { group, receiver, name, snapshot }] = [this.#deps, round]
+    const { clock, incidents } = this.#deps
+    const { group, receiver, name, snapshot } = round
     if (incidents === undefined) return
     const alerts = alertsToSend(snapshot).filter((alert) => receiver.sendResolved || !isResolved(alert, snapshot.atMs))
     const integration = `${name.integration}[${name.index}]`

@@ -46,7 +46,8 @@ export class DeferredRecipients {
     const isFiring = alerts.some(({ status }) => status === 'firing')
     // a changed group, or a repeat that has become due, is a new mail for everybody
     const isRetry = before?.mailId === mailId && !(isFiring && nowMs - before.deliveredMs >= repeatIntervalMs)
-    const [sinceMs, deliveredMs] = [before?.sinceMs ?? nowMs, isRetry ? before.deliveredMs : nowMs]
+    const sinceMs = before?.sinceMs ?? nowMs
+    const deliveredMs = isRetry ? before.deliveredMs : nowMs
     return {
       remaining: isRetry ? before.deferred : null,
       defer: (deferred) => {

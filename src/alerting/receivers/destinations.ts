@@ -39,7 +39,8 @@ export class Destinations {
 
 function matches(pattern: URL, url: URL): boolean {
   const portOf = ({ port, protocol }: URL) => port || defaultPorts[protocol]
-  const [wanted, host] = [pattern.hostname.toLowerCase(), url.hostname.toLowerCase()]
+  const wanted = pattern.hostname.toLowerCase()
+  const host = url.hostname.toLowerCase()
   const isHost = wanted.startsWith('*.') ? host.endsWith(wanted.slice(1)) : host === wanted
   return isHost && pattern.protocol === url.protocol && portOf(pattern) === portOf(url)
 }

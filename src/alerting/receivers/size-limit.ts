@@ -27,7 +27,8 @@ export const addParagraph = (text: string, note: string): string => `${text.trim
  * Starts with small counts, so that the cost depends on the result and not on `max`.
  */
 export function mostThatFit(max: number, fits: (count: number) => boolean): number {
-  let [fitting, tooMany] = [0, max + 1]
+  let fitting = 0
+  let tooMany = max + 1
   while (fitting + 1 < tooMany) {
     const count = Math.min(fitting * 2 + 1, (fitting + tooMany) >>> 1)
     if (fits(count)) fitting = count

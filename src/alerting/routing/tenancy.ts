@@ -29,7 +29,8 @@ export function effectiveRouting(
   return {
     tree: new Route(label !== '' && separatesGroups ? groupedByTenant(root, label, [], false) : root),
     inhibitRules: inhibitRules.map((rule) => {
-      const [sourceMatchers, targetMatchers] = [rule.sourceMatchers.concat(own), rule.targetMatchers.concat(own)]
+      const sourceMatchers = rule.sourceMatchers.concat(own)
+      const targetMatchers = rule.targetMatchers.concat(own)
       // An administrator who names the tenant of the source, such as namespace="kube-system", means it to inhibit others.
       const isShared = label !== '' && !namesTenant(sourceMatchers, label)
       return { ...rule, sourceMatchers, targetMatchers, ...(isShared && { tenantLabel: label }) }

@@ -54,7 +54,8 @@ function readRequest(body: unknown, { caller }: ApiRequest) {
   }
   const { nameLengthMax, noteLengthMax } = acknowledgementLimits
   const fields = new JsonObject(body, 'acknowledgement', '')
-  const [given, note] = [fields.text('name').trim(), fields.text('note').trim()]
+  const given = fields.text('name').trim()
+  const note = fields.text('note').trim()
   if (given.length > nameLengthMax) refuse(`the name has more than ${nameLengthMax} characters`)
   if (note.length > noteLengthMax) refuse(`the note has more than ${noteLengthMax} characters`)
   const name = authorOf(caller, given)

@@ -77,7 +77,8 @@ function alertFilter(backend: AlertmanagerBackend, form: Form): (alert: Alert) =
   return (alert) => {
     if (!matchesAll(matchers, alert.identity.labels)) return null
     const suppression = backend.suppressionOf(alert)
-    const [isSilenced, isInhibited] = [suppression.silencedBy.length > 0, suppression.inhibitedBy.length > 0]
+    const isSilenced = suppression.silencedBy.length > 0
+    const isInhibited = suppression.inhibitedBy.length > 0
     const isLeftOut = (!active! && !isSilenced && !isInhibited) || (!silenced! && isSilenced) || (!inhibited! && isInhibited)
     return isLeftOut ? null : suppression
   }

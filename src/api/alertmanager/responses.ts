@@ -87,7 +87,8 @@ export function apiTime(moment: Moment): string {
 }
 
 /** The range of times whose years have four digits. */
-const [yearZeroMs, yearTenThousandMs] = [-62_167_219_200_000, 253_402_300_800_000]
+const yearZeroMs = -62_167_219_200_000
+const yearTenThousandMs = 253_402_300_800_000
 
 const truths = new Set(['1', 'yes', 'ok', 'y', 'on', 'selected', 'checked', 't', 'true', 'enabled'])
 /** A boolean parameter of the query; true if it is missing. */

@@ -85,7 +85,8 @@ function readSilence(body: unknown, { nowMs, matcherMode }: AlertmanagerBackend)
   const matchers = silence.list('matchers').map((one, i): Matcher => {
     const matcher = new JsonObject(one, 'silence', `matchers.${i}.`)
     matcher.need('isRegex', 'name', 'value')
-    const [isEqual, isRegex] = [matcher.flag('isEqual', true), matcher.flag('isRegex', false)]
+    const isEqual = matcher.flag('isEqual', true)
+    const isRegex = matcher.flag('isRegex', false)
     const kind: MatchKind = isEqual ? (isRegex ? '=~' : '=') : isRegex ? '!~' : '!='
     const name = matcher.text('name')
     if (!isLabelName(name, matcherMode)) refuse(`invalid label matcher ${i}: invalid label name ${quote(name)}`)

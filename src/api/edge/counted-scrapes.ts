@@ -9,7 +9,8 @@ type Gather = () => Promise<readonly MetricFamily[]>
  */
 export function countedScrapes(metrics: MetricsRegistry, gather: Gather): Gather {
   const done = metrics.counter('promhttp_metric_handler_requests_total', 'Total number of scrapes by HTTP status code.', ['code'])
-  const [good, failed] = [done.labels('200'), done.labels('500')]
+  const good = done.labels('200')
+  const failed = done.labels('500')
   done.labels('503')
   const served = metrics.gauge('promhttp_metric_handler_requests_in_flight', 'Current number of scrapes being served.')
   return async () => {

@@ -35,7 +35,8 @@ export function demandOrders({ enableAdminApi }: Edge['options']): void {
 export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' | 'rules'>, options: Edge['options']) {
   const groupOf = (form: Form): RuleGroupAddress => ({ name: demanded(form, 'group'), file: form.first('file') })
   const orderTargets = async (form: Form, give: TargetOrder): Promise<Pick<TargetsData, 'activeTargets'>> => {
-    const [job, scrapeUrl] = [form.first('job'), form.first('scrapeUrl')]
+    const job = form.first('job')
+    const scrapeUrl = form.first('scrapeUrl')
     const scrapePool = job || demanded(form, 'scrapePool')
     const addresses = [{ scrapePool, scrapeUrl }, ...(job === '' ? [] : await labelledElsewhere(targets, job, scrapeUrl))]
     const found = (await Promise.all(addresses.map(give))).flat()

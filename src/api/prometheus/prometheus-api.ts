@@ -182,7 +182,8 @@ function mimirReadRoutes(routes: readonly ApiRoute[]): ApiRoute[] {
 function prometheusRoutes(edge: Edge): ApiRoute[] {
   const scoped = (build: (edge: Edge) => ApiRoute | readonly ApiRoute[]): ApiRoute[] =>
     scopedRoutes((scope) => [build(scope === null ? edge : { ...edge, backend: scopedBackend(edge.backend, scope) })].flat())
-  const [gate, counters] = [readGate(edge), federationCounters(edge)]
+  const gate = readGate(edge)
+  const counters = federationCounters(edge)
   return [
     // in the order of the OpenAPI document
     ...scoped(queryRoutes),

@@ -28,7 +28,8 @@ export function parseSearchExpression(text: string): SearchExpression {
 /** Whether every match contains at least one word of the expression. */
 function isAnchored(node: SearchExpression): boolean {
   if (node.kind === 'term') return !node.isNegated
-  const [left, right] = [isAnchored(node.left), isAnchored(node.right)]
+  const left = isAnchored(node.left)
+  const right = isAnchored(node.right)
   return node.kind === 'all' ? left || right : left && right
 }
 
@@ -184,7 +185,8 @@ function compile(node: SearchExpression, search: Omit<SearchTerms, 'terms'>): (v
   const right = compile(node.right, search)
   if (node.kind === 'any') {
     return (value) => {
-      const [a, b] = [left(value), right(value)]
+      const a = left(value)
+      const b = right(value)
       const [short, long] = a.length < b.length ? [a, b] : [b, a]
       return long.map((sum, count) => Math.max(sum, short[count] ?? -1))
     }

@@ -5,7 +5,9 @@ import { weights } from '../../base/memory/text-cost.ts'
 const familyBytes = 600
 const seriesBytes = 400
 const linesCost = weights(6, { '\n': seriesBytes, '=': 80 })
-const [lineFeed, space, openBrace] = [0x0a, 0x20, 0x7b]
+const lineFeed = 0x0a
+const space = 0x20
+const openBrace = 0x7b
 
 /** A line may begin a family, unless it has the name of the previous line. */
 export function pushedTextCost(text: Uint8Array): number {
@@ -28,7 +30,8 @@ export function pushedProtobufCost(body: Uint8Array): number {
   try {
     for (const reader = protobuf.Reader.create(body); reader.pos < body.length; bytes += familyBytes) {
       for (const end = reader.uint32() + reader.pos; reader.pos < end;) {
-        const [start, tag] = [reader.pos, reader.uint32()]
+        const start = reader.pos
+        const tag = reader.uint32()
         reader.skipType(tag & 7)
         if (tag === metricTag) bytes += seriesBytes
         longest = Math.max(longest, reader.pos - start)

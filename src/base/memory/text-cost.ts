@@ -55,7 +55,10 @@ function formCost(text: Uint8Array): number {
   let closing: number | undefined
   let isEscaped = false
   for (let i = 0; i < text.length; i++) {
-    if (text[i] === ampersand) [closing, isEscaped] = [undefined, false]
+    if (text[i] === ampersand) {
+      closing = undefined
+      isEscaped = false
+    }
     const byte = text[i] === percent ? ((hexValue(text[++i]) << 4) | hexValue(text[++i])) & 0xff : text[i]!
     if (closing === undefined) {
       bytes += queryMarks[byte]!

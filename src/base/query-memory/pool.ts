@@ -18,8 +18,15 @@ export type PoolSetup = Readonly<{ buffer: SharedArrayBuffer; queryBytes: number
 /** Slots are numbered from 1. Work with slot 0 is not limited. */
 export const slotsMax = 2048
 
-const [totalCell, waitingCell, roomCell, headCells] = [0, 1, 2, 3]
-const [granted, used, wanted, priority, slotCells] = [0, 1, 2, 3, 4]
+const totalCell = 0
+const waitingCell = 1
+const roomCell = 2
+const headCells = 3
+const granted = 0
+const used = 1
+const wanted = 2
+const priority = 3
+const slotCells = 4
 /** The limit if there is none; sums of two such sizes fit into a cell. */
 const kibMax = 2 ** 30 - 1
 

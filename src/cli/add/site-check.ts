@@ -38,7 +38,8 @@ export async function checkSite(site: string, { options }: ScrapeJob, http: Http
 
 function resultOf(text: string): SiteCheck {
   const valueOf = (metric: string): number => Number(new RegExp(`^${metric} (.+)$`, 'm').exec(text)?.[1] ?? 0)
-  const [status, expirySeconds] = [valueOf('probe_http_status_code'), valueOf('probe_ssl_earliest_cert_expiry')]
+  const status = valueOf('probe_http_status_code')
+  const expirySeconds = valueOf('probe_ssl_earliest_cert_expiry')
   const certificate = expirySeconds === 0 ? '' : `, certificate valid until ${new Date(expirySeconds * 1000).toISOString().slice(0, 10)}`
   if (valueOf('probe_success') === 1) return { isUp: true, detail: `HTTP status ${status}${certificate}` }
   const error = /level=error .*?\berr="((?:[^"\\]|\\.)*)"/i.exec(text)?.[1]?.replaceAll('\\"', '"')

@@ -242,7 +242,8 @@ function ownCommands(program: Command, verb: Verb, group: Group): void {
     .option('--group <key>', 'key of a group, from notifications or logs', '')
   const receiver = group(program, 'receiver', 'Tests receivers.')
   verb(receiver, 'test <name...>', 'Sends a test notification from this machine with the configuration of a receiver: receiver test team-a severity=page', async (session, words, flags: Record<string, unknown>) => {
-    const [{ nodeMail }, [name = '', ...labels]] = [await import('../../ports/node/mail.ts'), words]
+    const { nodeMail } = await import('../../ports/node/mail.ts')
+    const [name = '', ...labels] = words
     const test = { configFile: flags['config.file'] as string, integration: flags['integration'] as string, resolved: flags['resolved'] as boolean, externalUrl: flags['externalUrl'] as string, annotation: flags['annotation'] as string[], timeoutMs: program.opts<GlobalFlags>().timeout }
     const parts = { clock: toolPorts.clock, http, mail: nodeMail(), files: toolPorts.disk, environment: process.env }
     return testReceiver(name, labels, test, session, parts)

@@ -44,7 +44,8 @@ export async function checkSamples(
   range: string,
   report: Report,
 ): Promise<{ lost: number; wrong: number }> {
-  let [lost, wrong] = [0, 0]
+  let lost = 0
+  let wrong = 0
   const found = await samples(node.url, `${clientMetric}[${range}]`)
   for (const client of clients) {
     const own = found.filter(({ metric }) => metric['client'] === client.name)
@@ -78,7 +79,8 @@ export async function checkSlots(
   timeline: Timeline,
 ): Promise<Pick<Figures, 'gapSeconds' | 'longestGapSeconds' | 'ruleSlotsMissed'>> {
   const scraped = await samples(url, `up{job="hosts"}[${range}]`)
-  let [gapMs, longestMs] = [0, 0]
+  let gapMs = 0
+  let longestMs = 0
   for (const host of hostNames) {
     const own = scraped.find(({ metric }) => metric['instance'] === host)
     for (const [fromMs, toMs] of gapsIn(own, scrapeMs, sinceMs)) {

@@ -70,7 +70,8 @@ export class Network {
   async #connected(caller: Socket, to: string, port: number): Promise<void> {
     this.#own(caller)
     const from = callerOf(caller.remotePort ?? 0, caller.localPort ?? 0, this.#pids) ?? outside
-    const [there, back] = [this.link(from, to), this.link(to, from)]
+    const there = this.link(from, to)
+    const back = this.link(to, from)
     // Opening a connection needs both directions
     await there.open()
     await back.open()

@@ -92,7 +92,8 @@ export function run(command: readonly string[], options: SpawnSyncOptions = {}):
 export function installService(files: readonly NewFile[], check?: () => void): void {
   if (spawnSync('id', [user]).status !== 0)
     run(['useradd', '--system', '--user-group', '--home-dir', dataDirectory, '--shell', '/usr/sbin/nologin', user])
-  const [uid, gid] = [Number(run(['id', '-u', user])), Number(run(['id', '-g', user]))]
+  const uid = Number(run(['id', '-u', user]))
+  const gid = Number(run(['id', '-g', user]))
   run(['install', '-d', '-m', '750', '-o', user, '-g', String(gid), dataDirectory])
   const checkConfig = (): unknown =>
     run([...program, 'tool', 'check', 'config', `${serviceDirectory}/prometheus.yml`], { uid, gid, cwd: '/' })

@@ -87,7 +87,9 @@ export async function sim(argv: readonly string[]): Promise<number> {
     throw thrown
   }
   const startMs = performance.now()
-  let [runs, failed, written] = [0, 0, 0]
+  let runs = 0
+  let failed = 0
+  let written = 0
   for (const { name, plan } of plansOf(options)) {
     const life = await liveHive(plan)
     runs++

@@ -130,7 +130,8 @@ export function serverOf(server: GivenServer, io: Pick<CheckIo, 'readFile'>): { 
     if (file.options === null) throw new PromhiveError('CONFIG_INVALID', file.problems.map(printProblem).join('\n'))
     options = file.options
   } else if (parsed.username !== '') {
-    const [username, password] = [unescape(parsed.username), unescape(parsed.password)]
+    const username = unescape(parsed.username)
+    const password = unescape(parsed.password)
     options = { ...options, basicAuth: { username, usernameFile: '', password, passwordFile: '' } }
   }
   return { base: `${parsed.origin}${parsed.pathname}`.replace(/\/+$/, ''), options }

@@ -61,7 +61,8 @@ export async function markBlocks(
 export async function cleanBucket(bucket: Bucket, { deleteDelay, dryRun }: CleanupFlags, nowMs: number, print: Print): Promise<number> {
   if (deleteDelay < 0) throw new PromhiveError('CONFIG_INVALID', 'cannot use a negative --delete-delay')
   const done = dryRun ? 'would be removed' : 'removed'
-  let [count, bytes] = [0, 0]
+  let count = 0
+  let bytes = 0
   for (const [ulid, files] of await filesByBlock(bucket)) {
     const has = (name: string): boolean => files.some(({ key }) => key === `${ulid}/${name}`)
     const markedMs = has(marks.deletion) ? await readDeletionMark(bucket, ulid) : null

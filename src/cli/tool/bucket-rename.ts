@@ -16,7 +16,8 @@ export type RenameFlags = Readonly<Record<'from' | 'to', Readonly<Record<string,
 
 export async function renameServer(opened: OpenedBucket, flags: RenameFlags, print: (line: string) => void): Promise<number> {
   const { bucket, catalog, ports } = opened
-  const [from, to] = [externalLabels(flags.from, 'rename', 'from'), externalLabels(flags.to, 'rename', 'to')]
+  const from = externalLabels(flags.from, 'rename', 'from')
+  const to = externalLabels(flags.to, 'rename', 'to')
   if (labelsEqual(from, to)) throw new PromhiveError('CONFIG_INVALID', 'cannot rename: --from and --to are the same labels')
   if (!isKnown(from, catalog)) throw new PromhiveError('NOT_FOUND', `cannot rename ${printLabels(from)}: no block has exactly these labels`)
   const kind = flags.copy ? 'copy' : 'same'

@@ -49,7 +49,9 @@ export async function uploadDirectory(
   const files = new FetchedFiles(disk, `${temporary}/fetched`, Infinity)
   const reader = new HistoryReader(new Fetcher(bucket, files), { externalLabels: labels, replicaLabels: [] })
   const totalBytes = groups.reduce((sum, { bytes }) => sum + bytes, 0)
-  let [doneBytes, uploaded, skipped] = [0, 0, 0]
+  let doneBytes = 0
+  let uploaded = 0
+  let skipped = 0
   try {
     for (const { metas, minTime, maxTime, bytes } of groups) {
       const source = ulidFrom(maxTime, JSON.stringify([labels, metas.map(({ ulid, stats }) => [ulid, stats])]))

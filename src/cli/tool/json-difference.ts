@@ -14,13 +14,15 @@ const changed = '\x1b[0;33m'
 export function jsonDifference(expected: Shown, got: Shown, indent = ''): string {
   if (typeof expected === 'string' || typeof got === 'string' || Array.isArray(expected) !== Array.isArray(got))
     return expected === got ? scalar(expected) : `${changed}${scalar(expected)} => ${scalar(got)}${end}`
-  const [a, b] = [new Map(Object.entries(expected)), new Map(Object.entries(got))]
+  const a = new Map(Object.entries(expected))
+  const b = new Map(Object.entries(got))
   const keys = [...new Set([...a.keys(), ...b.keys()])]
   if (!Array.isArray(expected)) keys.sort(compareText)
   const inner = `${indent}    `
   const items = keys.map((key) => {
     const name = Array.isArray(expected) ? '' : `${quote(key)}: `
-    const [before, now] = [a.get(key), b.get(key)]
+    const before = a.get(key)
+    const now = b.get(key)
     if (before !== undefined && now !== undefined) return name + jsonDifference(before, now, inner)
     const colour = before === undefined ? added : removed
     return `${colour}${name}${print((before ?? now)!, inner, colour)}${end}`

@@ -167,7 +167,8 @@ function histogramText([time, { count, sum, buckets = [] }]: Histogram): string 
 
 function bucketText([boundaries, lower, upper, count]: WireBucket): string {
   const edge = (text: string): string => formatFloatG(parseGoFloat(text) ?? NaN)
-  const [open, close] = [boundaries === 1 || boundaries === 3 ? '[' : '(', boundaries === 0 || boundaries === 3 ? ']' : ')']
+  const open = boundaries === 1 || boundaries === 3 ? '[' : '('
+  const close = boundaries === 0 || boundaries === 3 ? ']' : ')'
   return `${open}${edge(lower)},${edge(upper)}${close}:${valueText(count)}`
 }
 

@@ -96,7 +96,8 @@ export function giveToOwner(directory: string): void {
 
 async function copyFile(disk: Disk, from: string, to: string, onCopied: (bytes: number) => void): Promise<void> {
   makeDurableDirectory(disk, dirname(to))
-  const [source, target] = [disk.open(from, 'read'), disk.open(to, 'create')]
+  const source = disk.open(from, 'read')
+  const target = disk.open(to, 'create')
   try {
     const piece = new Uint8Array(Math.min(pieceBytes, source.size()))
     for (let position = 0; position < source.size(); position += piece.length) {

@@ -98,7 +98,8 @@ const timeRange = struct(
   {
     check({ start_time, end_time }, report) {
       if (start_time === '' || end_time === '') return report(null, 'both start and end times must be provided')
-      const [start, end] = [minuteOf(start_time), minuteOf(end_time)]
+      const start = minuteOf(start_time)
+      const end = minuteOf(end_time)
       if (typeof start === 'string') report('start_time', start)
       else if (typeof end === 'string') report('end_time', end)
       else if (start >= end) report(null, 'start time cannot be equal or greater than end time')

@@ -265,7 +265,8 @@ export class ClassicFormat implements Format {
     if (recordsOf(root['panels']).length > 0 || !('rows' in root)) return path
     const all = allPanels(root)
     const panels: Mutable[] = []
-    let [id, moved] = [nextId(all), path]
+    let id = nextId(all)
+    let moved = path
     for (const one of all) {
       // A copy through JSON has no path
       const panel = JSON.parse(JSON.stringify(isRow(one) ? { id: id++, ...one, panels: [] } : one)) as Mutable

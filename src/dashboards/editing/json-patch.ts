@@ -59,7 +59,8 @@ const idOf = (item: unknown): number | undefined => (isObject(item) && typeof it
 /** Items that are equal at the beginning and at the end are matched with each other, and those between them by `id` or by position. */
 function itemsOf(source: Source, nodes: readonly Node[], before: readonly unknown[], after: readonly unknown[]): readonly Child[] {
   const common = Math.min(before.length, after.length)
-  let [head, tail] = [0, 0]
+  let head = 0
+  let tail = 0
   while (head < common && isEqual(before[head], after[head])) head++
   while (head + tail < common && isEqual(before.at(-1 - tail), after.at(-1 - tail))) tail++
   const byId = Map.groupBy(before.keys(), (i) => idOf(before[i]))

@@ -181,7 +181,8 @@ export class ResourceFormat implements Format {
   }
 
   moveRow(index: number, to: number): void {
-    const [{ row, layout }, other] = [this.#title(index), this.#title(to)]
+    const { row, layout } = this.#title(index)
+    const other = this.#title(to)
     if (other.layout !== layout) throw cannotEdit('rows within other rows or tabs can only move among each other')
     const children = childrenOf(layout)
     const at = children.indexOf(other.row)

@@ -26,7 +26,8 @@ export class ImportedFiles {
     const name = `${encodeURIComponent(uid).replaceAll('.', '%2E')}.json`
     const path = `${this.#directory}/${name}`
     const bytes = utf8Bytes(`${JSON.stringify(json, null, 2)}\n`)
-    const [wanted, found] = [checksumOf(bytes), disk.exists(path) ? checksumOf(disk.read(path)) : null]
+    const wanted = checksumOf(bytes)
+    const found = disk.exists(path) ? checksumOf(disk.read(path)) : null
     if (found !== null && found !== wanted && found !== this.#checksums[name]) return { path, result: 'kept' }
     disk.makeDirectory(this.#directory)
     if (found !== wanted) replaceFile(disk, path, bytes)

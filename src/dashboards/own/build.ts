@@ -71,7 +71,8 @@ const columns = 24
 
 export function dashboard({ uid, title, description, tags, variables, hasFilters = false, rows, from = 'now-1h' }: Description): Json {
   const panels: Json[] = []
-  let [id, top] = [1, 0]
+  let id = 1
+  let top = 0
   for (const row of rows) {
     const header = {
       id: id++,
@@ -81,10 +82,15 @@ export function dashboard({ uid, title, description, tags, variables, hasFilters
       gridPos: { x: 0, y: top++, w: columns, h: 1 },
     }
     const own: Json[] = []
-    let [x, lowest] = [0, top]
+    let x = 0
+    let lowest = top
     for (const panel of row.panels) {
-      const [w, h] = [panel.width ?? 12, panel.height ?? 8]
-      if (x + w > columns) [x, top] = [0, lowest]
+      const w = panel.width ?? 12
+      const h = panel.height ?? 8
+      if (x + w > columns) {
+        x = 0
+        top = lowest
+      }
       own.push({ id: id++, gridPos: { x, y: top, w, h }, ...panelOf(panel) })
       x += w
       lowest = Math.max(lowest, top + h)

@@ -92,7 +92,8 @@ function panelOf(job: string, metric: LabelledMetric): Row['panels'][number] {
 function queriesOf(job: string, metric: LabelledMetric, split: readonly string[]): Readonly<Record<string, string>> {
   const { name, type, labels } = metric
   const values = split.map((label) => `${isIndex(label, labels.get(label)!) ? `${label}=` : ''}{{${label}}} `).join('')
-  const [legend, by] = [`${values}{{instance}}`, ['instance', ...split]]
+  const legend = `${values}{{instance}}`
+  const by = ['instance', ...split]
   if (type === 'counter') return { [legend]: aggregated('sum', by, rateOf(job, name)) }
   if (type === 'summary') return { [legend]: meanOf(job, metric, by) }
   if (type === 'histogram')

@@ -79,7 +79,9 @@ export const supportedTransformations: Readonly<Record<string, Rules>> = {
 
 /** A transformation with an unsupported mode is left out. One with an unknown option runs without it. */
 export function checkedTransformation(from: Json): Readonly<{ applied: readonly TransformationData[]; remarks: readonly string[] }> {
-  const [id, options, filter] = [textOf(from['id']), recordOf(from['options']), recordOf(from['filter'])]
+  const id = textOf(from['id'])
+  const options = recordOf(from['options'])
+  const filter = recordOf(from['filter'])
   if (!Object.hasOwn(supportedTransformations, id)) return { applied: [], remarks: [`the transformation ${id}`] }
   const findings = [
     ...unsupported(options, supportedTransformations[id]),

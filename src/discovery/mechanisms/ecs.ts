@@ -118,7 +118,9 @@ async function machinesOf(api: Api, account: AwsAccount, instances: readonly Ins
     for (const machine of reservations.flatMap((one) => one.get('instancesSet').all('item'))) {
       const text = (name: string): string => machine.get(name).text
       const tags = xmlTags(machine.get('tagSet').all('item'), 'key', 'value')
-      const [id, privateIp, publicIp] = [text('instanceId'), text('privateIpAddress'), text('ipAddress')]
+      const id = text('instanceId')
+      const privateIp = text('privateIpAddress')
+      const publicIp = text('ipAddress')
       if (privateIp !== '') machines.set(id, { id, privateIp, publicIp, subnet: text('subnetId'), type: text('instanceType'), tags })
     }
   }

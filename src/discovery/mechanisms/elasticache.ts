@@ -85,7 +85,8 @@ function open(options: ElasticacheDiscovery, config: string, ports: DiscoveryPor
 
 /** '' if host or port is missing. */
 function addressOf(endpoint: Xml): string {
-  const [host, port] = [endpoint.get('Address').text, endpoint.get('Port').text]
+  const host = endpoint.get('Address').text
+  const port = endpoint.get('Port').text
   return host === '' || port === '' ? '' : hostPort(host, port)
 }
 

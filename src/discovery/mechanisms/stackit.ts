@@ -89,7 +89,8 @@ function withAccount(options: StackitDiscovery, { disk, environment }: Discovery
   )
   /** The private key if the section has none: from the environment, or else from a file in the user's directory. */
   const elsewhere = (): string => {
-    const [key, path] = [environment['STACKIT_PRIVATE_KEY'] ?? '', environment['STACKIT_PRIVATE_KEY_PATH'] ?? '']
+    const key = environment['STACKIT_PRIVATE_KEY'] ?? ''
+    const path = environment['STACKIT_PRIVATE_KEY_PATH'] ?? ''
     if (key + path !== '') return path === '' ? key : text('', path)
     const file = credentialsFilePath || environment['STACKIT_CREDENTIALS_PATH'] || `${environment['HOME'] ?? ''}/.stackit/credentials.json`
     if (!hasOptionalFile(disk, file)) return ''

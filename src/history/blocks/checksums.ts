@@ -53,7 +53,12 @@ async function checkIndex(file: RemoteFile): Promise<void> {
   if (crc32c(new Uint8Array(toc.buffer, toc.byteOffset, tocBytes - checksumBytes)) !== toc.getUint32(tocBytes - checksumBytes))
     throw corrupt(file.key, tocAt, 'checksum of the table of contents does not match')
   const offset = (i: number): number => Number(toc.getBigUint64(i * 8))
-  const [symbols, series, labelIndices, labelTable, postings, table] = [offset(0), offset(1), offset(2), offset(3), offset(4), offset(5)]
+  const symbols = offset(0)
+  const series = offset(1)
+  const labelIndices = offset(2)
+  const labelTable = offset(3)
+  const postings = offset(4)
+  const table = offset(5)
   const header = await file.view(0, indexHeaderBytes)
   const version = header.getUint8(4)
   if (header.getUint32(0) !== indexMagic || version < 1 || version > 3) throw corrupt(file.key, 0, 'this is not the header of an index')
@@ -104,8 +109,10 @@ class RemoteFile {
       if (at >= end || records === recordsMax) return records
       if (!this.#has(at, lengthBytesMax)) await this.#load(at, lengthBytesMax)
       let length = 0
-      if (form === 'u32') [length, at] = [this.#u32(at), at + 4]
-      else
+      if (form === 'u32') {
+        length = this.#u32(at)
+        at = at + 4
+      } else
         for (let scale = 1, byte = 0x80; byte >= 0x80 && at < first + lengthBytesMax; scale *= 128) {
           byte = this.#bytes[at++ - this.#start]!
           length += (byte & 0x7f) * scale
@@ -138,7 +145,8 @@ class RemoteFile {
   }
 
   #u32(offset: number): number {
-    const [bytes, at] = [this.#bytes, offset - this.#start]
+    const bytes = this.#bytes
+    const at = offset - this.#start
     return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
   }
 }

@@ -82,7 +82,8 @@ async function removeObjects(bucket: Bucket, ulid: string): Promise<void> {
       keys,
       page.map(({ key }) => key),
     )
-  const [first, last] = [`${ulid}/meta.json`, `${ulid}/${marks.deletion}`]
+  const first = `${ulid}/meta.json`
+  const last = `${ulid}/${marks.deletion}`
   for (const key of [first, ...keys.filter((one) => one !== first && one !== last), last]) await bucket.remove(key)
 }
 

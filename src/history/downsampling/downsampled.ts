@@ -17,7 +17,8 @@ const parts = { count: 0, sum: 1, min: 2, max: 3, counter: 4 } as const
 /** Which value of each window a query reads. `average`: weighted by the number of samples. */
 export type Aggregate = 'average' | 'min' | 'max' | 'counter'
 
-const [sums, counts] = [new SampleColumns(), new SampleColumns()]
+const sums = new SampleColumns()
+const counts = new SampleColumns()
 
 /** Appends the points of a chunk in the closed range. Throws PromhiveError DECODE. */
 export function decodeDownsampled(
@@ -33,7 +34,8 @@ export function decodeDownsampled(
     // native histograms have neither minimum nor maximum
     if (part !== null) return decodeChunk(part[0]!, part.subarray(1), startMs, endMs, into)
   }
-  const [sum, count] = [partOf(chunk, parts.sum), partOf(chunk, parts.count)]
+  const sum = partOf(chunk, parts.sum)
+  const count = partOf(chunk, parts.count)
   if (sum === null || count === null) throw new PromhiveError('DECODE', 'cannot decode a downsampled chunk: it has no sums')
   sums.clear()
   counts.clear()
@@ -51,7 +53,8 @@ export function decodeDownsampled(
   }
 }
 
-const [counter, maxima] = [new SampleColumns(), new SampleColumns()]
+const counter = new SampleColumns()
+const maxima = new SampleColumns()
 
 /**
  * Like a whole chunk, a section of it begins and ends with true values, so that samples of other blocks can continue the counter. Where the
@@ -61,7 +64,8 @@ function decodeCounter(chunk: Uint8Array, part: Uint8Array, startMs: number, end
   counter.clear()
   decodeChunk(part[0]!, part.subarray(1), -Infinity, Infinity, counter)
   const { times, values, length } = counter
-  let [from, to] = [0, length]
+  let from = 0
+  let to = length
   while (from < to && times[from]! < startMs) from++
   while (from < to && times[to - 1]! > endMs) to--
   if (from === to) return

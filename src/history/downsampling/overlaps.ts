@@ -71,7 +71,8 @@ function wonSpans(piece: Piece, rivals: SampleColumns, read: TimeRange): TimeRan
 }
 
 function decoded(pieces: readonly Piece[], aggregate: 'average' | 'count'): SampleColumns {
-  const [all, one] = [new SampleColumns(), new SampleColumns()]
+  const all = new SampleColumns()
+  const one = new SampleColumns()
   for (const { range, decode } of pieces) {
     one.clear()
     decode(range, aggregate, one)

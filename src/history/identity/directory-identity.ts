@@ -46,7 +46,8 @@ export class DirectoryIdentity {
    */
   newToken(seed: string, inBucket: readonly Claim[]): string {
     const { clock } = this.#deps
-    const [before, renewedMs] = [this.#stored, Math.ceil(clock.nowMs())]
+    const before = this.#stored
+    const renewedMs = Math.ceil(clock.nowMs())
     const token = `${seed}-${Math.floor(clock.monotonicMs())}-${renewedMs}`
     const inUse = new Set(inBucket.map((claim) => claim.token))
     const kept = before.tokens.filter((one, i) => inUse.has(one) || i > before.tokens.length - tokensMax)

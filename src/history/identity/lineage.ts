@@ -57,7 +57,8 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
     return present.get(labels)!
   }
   const shared = links.flatMap(({ last, shared: first, decision, isUsed }): SharedPast[] => {
-    const [from, to] = [presentOf(last.from), presentOf(last.to)]
+    const from = presentOf(last.from)
+    const to = presentOf(last.to)
     const about = { from, to, forkedMs: first?.forkedMs ?? last.atMs, isRelated: first?.isRelated === true }
     if (from === to) return []
     if (isUsed || decision !== undefined || isUsedSince(from, last, catalog))
@@ -87,7 +88,8 @@ function reachable(start: Labels, links: readonly (readonly Labels[])[]): Set<La
 
 /** Thanos' sidecar and releases before 0.5 make no claims, so only their blocks show that they run. */
 function isUsedSince(labels: Labels, { to, atMs, untilMs }: Rename, { claims, entries }: Catalog): boolean {
-  const [users, moved] = [holdersOf(labels, claims), holdersOf(to, claims)]
+  const users = holdersOf(labels, claims)
+  const moved = holdersOf(to, claims)
   const renewing = users.filter(({ renewedMs }) => renewedMs > atMs)
   // The nodes of a hive change their labels one by one, and some stop for good instead
   if (users[0]?.hive && users[0].hive === moved[0]?.hive)

@@ -73,7 +73,8 @@ export function pastsOf(shared: readonly SharedPast[], identity: HistoryIdentity
     for (const past of usable) {
       if (past.to !== later.from || pasts.some(({ from }) => from === past.from)) continue
       const kind = later.kind === 'fork' ? later.kind : past.kind
-      const [untilMs, forkedMs] = [Math.min(past.untilMs, later.untilMs), Math.min(past.forkedMs, later.forkedMs)]
+      const untilMs = Math.min(past.untilMs, later.untilMs)
+      const forkedMs = Math.min(past.forkedMs, later.forkedMs)
       pasts.push({ from: past.from, to: later.to, kind, untilMs, forkedMs, isRelated: past.isRelated && later.isRelated })
     }
   return pasts

@@ -107,7 +107,8 @@ function ownSteps({ leaf, isSkippedLocally, incomplete }: HistoryLeaf, { sources
 /** One pass for other servers' series, and one for each range of this server's steps. */
 function separatePasses(leaf: Leaf, selector: Pass['selector'], steps: Uint8Array, deps: LeafDependencies): Promise<Pass[]> {
   const { sources } = deps.reading
-  const [own, others] = [sources.filter(({ kind }) => kind !== 'other'), sources.filter(({ kind }) => kind === 'other')]
+  const own = sources.filter(({ kind }) => kind !== 'other')
+  const others = sources.filter(({ kind }) => kind === 'other')
   const ownPass = ([from, to]: readonly [number, number]): Promise<Pass> => {
     const omitted = steps.map((isOwn, k) => Number(isOwn === 0 || k < from || k >= to))
     return passOf({ ...selector, ...rangeOfSteps(leaf, from, to) }, own, omitted, deps)

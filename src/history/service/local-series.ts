@@ -32,7 +32,8 @@ export async function localSeries(
 ): Promise<LocalSeries> {
   const labels = await localLabels(storage, [matchers], { startMs, endMs })
   let samplesPerSeries = (endMs - Math.max(startMs, localFromMs)) / intervalMsAssumed
-  const [columns, more] = [new SampleColumns(), new SampleColumns()]
+  const columns = new SampleColumns()
+  const more = new SampleColumns()
   return {
     labels,
     get batchLength() {

@@ -33,7 +33,9 @@ const keptMs = 10_000
 export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope> {
   let kept: Readonly<{ scope: ReadScope; sinceMs: number; inputs: readonly unknown[] }> | null = null
   return async () => {
-    const [sinceMs, { coverage }, status] = [deps.clock.monotonicMs(), deps.state, deps.status()]
+    const sinceMs = deps.clock.monotonicMs()
+    const { coverage } = deps.state
+    const status = deps.status()
     const inputs = [coverage, status, deps.storage.workers.losses.all]
     if (kept === null || sinceMs - kept.sinceMs > keptMs || kept.inputs.some((input, i) => input !== inputs[i]))
       kept = { scope: await scopeOf(coverage, status, deps), sinceMs, inputs }

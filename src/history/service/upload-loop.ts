@@ -107,7 +107,8 @@ export function startUploadLoop({
     dueMs = clock.monotonicMs() + delayMs
     if (!closed) timer = clock.after(delayMs, () => void run())
   }
-  const [uploadJump, retentionJump] = [new ClockJump(clock, trustAfterMs.uploads), new ClockJump(clock, trustAfterMs.retention)]
+  const uploadJump = new ClockJump(clock, trustAfterMs.uploads)
+  const retentionJump = new ClockJump(clock, trustAfterMs.retention)
   const run = async (): Promise<void> => {
     isRunning = true
     const hasMore = !uploadJump.check() && !isClockDoubted() && (await upload())

@@ -72,7 +72,10 @@ export class Journal {
   async open(log: JournalLog, reopen: (series: Uint8Array) => SeriesHandle): Promise<WriteColumns> {
     this.#log = log
     const from = (this.#base = this.#floor = this.offset = log.end() + 1)
-    for await (const { base, floor } of this.#read(Math.max(1, log.end()))) [this.#base, this.#floor] = [base, floor]
+    for await (const { base, floor } of this.#read(Math.max(1, log.end()))) {
+      this.#base = base
+      this.#floor = floor
+    }
     const wanted = new Set<number>()
     for await (const { batch } of this.#read(this.#floor)) {
       for (const ref of batch.refs) wanted.add(ref)
@@ -183,7 +186,11 @@ export class Journal {
     if (this.#log === null) return
     this.#hasMoved ||= floor !== this.#floor
     this.#floor = floor
-    if (this.#copies !== null && floor >= this.#copies.to) [this.#base, this.#copies, this.#hasMoved] = [this.#copies.from, null, true]
+    if (this.#copies !== null && floor >= this.#copies.to) {
+      this.#base = this.#copies.from
+      this.#copies = null
+      this.#hasMoved = true
+    }
     await this.flush()
     await this.#log.trim(this.#base)
     if (this.#copies === null && this.#writtenBytes > this.#compactsAtBytes) await this.#compact()
@@ -194,7 +201,8 @@ export class Journal {
   }
 
   async #compact(): Promise<void> {
-    const [from, bytesBefore] = [this.offset, this.#writtenBytes]
+    const from = this.offset
+    const bytesBefore = this.#writtenBytes
     await this.flush()
     for await (const { offset, batch } of this.#read(this.#base)) {
       readAnnouncements(batch.announcements, (ref, bytes, start, end) => {

@@ -93,7 +93,8 @@ export class PairWriter {
   /** Like `Appender.append`. Series without a replica label pass unchanged. */
   async append(batch: SampleBatch): Promise<AppendResult> {
     const { sources, journal } = this.#deps
-    const [plain, paired] = [this.#plain, new WriteColumns(batch.length)]
+    const plain = this.#plain
+    const paired = new WriteColumns(batch.length)
     const columnsOf = (handle: SeriesHandle): WriteColumns => (sources.of(handle) === null ? plain : paired)
     plain.clear()
     plain.zeros = paired.zeros = batch.zeros

@@ -68,7 +68,10 @@ export class Sources {
 
   #add(handle: SeriesHandle, tagged: Uint8Array, tenant: string, replicaOf: () => string): void {
     const start = untagged(tagged, 0, tagged.length)
-    let [site, high, low, isUp] = [0, 1, 2, false]
+    let site = 0
+    let high = 1
+    let low = 2
+    let isUp = false
     for (let at = start, end = at; at < tagged.length; at = end) {
       end = labelEnd(tagged, at)
       isUp ||= end - at === upName.length && upName.every((byte, i) => tagged[at + i] === byte)

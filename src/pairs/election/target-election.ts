@@ -27,7 +27,8 @@ const waitingMax = 1_024
 /** Scrapes that are further apart belong to different terms, so that the partner's backlog can fill the gap. */
 const gapSteps = 2.5
 /** The distances that a term keeps from the previous and the next one of another server. See src/pairs/series-rule.ts. */
-const [afterSteps, beforeSteps] = [0.5, 0.6]
+const afterSteps = 0.5
+const beforeSteps = 0.6
 /** A server that is so far behind another is forgotten, because servers may get a new name with every start. */
 const forgetMs = 6 * 3_600_000
 
@@ -118,7 +119,10 @@ export class TargetElection {
   #noteProbe(replica: string, candidate: Candidate, { rank, times, values }: Probe): void {
     const hasProbeEnded = times[0]! - candidate.probeMs > 3 * failoverMs(this.#stepMs)
     if (rank > candidate.probeRank && !hasProbeEnded) return
-    if (rank !== candidate.probeRank) [candidate.probeRank, candidate.probeMs] = [rank, -Infinity]
+    if (rank !== candidate.probeRank) {
+      candidate.probeRank = rank
+      candidate.probeMs = -Infinity
+    }
     for (const [i, timeMs] of times.entries()) {
       const distanceMs = timeMs - candidate.probeMs
       if (distanceMs <= 0) continue
@@ -128,9 +132,14 @@ export class TargetElection {
       }
       candidate.probeMs = timeMs
       const isUp = rank >= upRanks || values[i] !== 0
-      if (isUp !== candidate.isUp || distanceMs === Infinity) [candidate.isUp, candidate.sameFromMs] = [isUp, timeMs]
-      else if (!isUp) this.#noteFailure({ replica, fromMs: candidate.sameFromMs, toMs: timeMs })
-      if (isUp && candidate.isCutOff) [candidate.isCutOff, candidate.steadyFromMs] = [false, timeMs]
+      if (isUp !== candidate.isUp || distanceMs === Infinity) {
+        candidate.isUp = isUp
+        candidate.sameFromMs = timeMs
+      } else if (!isUp) this.#noteFailure({ replica, fromMs: candidate.sameFromMs, toMs: timeMs })
+      if (isUp && candidate.isCutOff) {
+        candidate.isCutOff = false
+        candidate.steadyFromMs = timeMs
+      }
     }
     // A target that goes down or comes up is seen so by one server first. Only a failure between two successes of another one counts.
     for (const failed of this.candidates.values()) {
@@ -173,7 +182,8 @@ export class TargetElection {
   #cover(replica: string, timeMs: number): void {
     const terms = this.#terms
     const index = termAt(terms, timeMs)
-    const [previous, next] = [terms[index], terms[index + 1]]
+    const previous = terms[index]
+    const next = terms[index + 1]
     const sinceSteps = (timeMs - (previous?.toMs ?? -Infinity)) / this.#stepMs
     const untilSteps = ((next?.fromMs ?? Infinity) - timeMs) / this.#stepMs
     if (sinceSteps <= (previous?.replica === replica ? 0 : afterSteps)) return

@@ -72,7 +72,8 @@ export function placeMarker(timeline: Timeline, replica: string, timeMs: number)
   if (role !== 'standby') return { role, timeMs }
   const { terms, stepMs } = timeline
   const index = termAt(terms, timeMs)
-  const [current, next] = [terms[index], terms[index + 1]]
+  const current = terms[index]
+  const next = terms[index + 1]
   if (current === undefined) return { role, timeMs }
   // After failed scrapes, a server does not know the series that its partner has supplied meanwhile
   if (isUnreached(timeline, timeMs, 2 * stepMs)) return { role: 'elected', timeMs }

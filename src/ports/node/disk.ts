@@ -122,7 +122,8 @@ class NodeFile implements DiskFile {
     let mayWorkLater = false
     try {
       fd = fs.openSync(this.path, O_WRONLY | O_DSYNC)
-      const [mine, other] = [fs.fstatSync(this.#fd), fs.fstatSync(fd)]
+      const mine = fs.fstatSync(this.#fd)
+      const other = fs.fstatSync(fd)
       if (mine.ino === other.ino && mine.dev === other.dev) return fd
     } catch (thrown) {
       // Otherwise the file was renamed or deleted meanwhile

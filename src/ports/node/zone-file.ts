@@ -41,7 +41,8 @@ function parseRule(text: string): TimeZone | null {
   const summer = { name: match[3]!.replace(/[<>]/g, ''), seconds: match[4] ? 0 - secondsOf(match[4]) : standard.seconds + 3600 }
   return (ms) => {
     const year = new Date(ms).getUTCFullYear()
-    const [startMs, endMs] = [changeMs(match[5]!, year, standard), changeMs(match[6]!, year, summer)]
+    const startMs = changeMs(match[5]!, year, standard)
+    const endMs = changeMs(match[6]!, year, summer)
     return (startMs < endMs ? ms >= startMs && ms < endMs : ms >= startMs || ms < endMs) ? summer : standard
   }
 }

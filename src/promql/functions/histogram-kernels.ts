@@ -93,7 +93,8 @@ export function addInPlace(sum: HistogramSum, other: Histogram): boolean {
   rest.count = kahan.rest
   value.sum = added(value.sum, rest.sum, other.sum)
   rest.sum = kahan.rest
-  const [sums, rests] = [value.positiveBuckets, rest.positiveBuckets]
+  const sums = value.positiveBuckets
+  const rests = rest.positiveBuckets
   for (let i = 0; i < other.positiveBuckets.length; i++) {
     const at = places[i]!
     sums[at] = added(sums[at]!, rests[at]!, other.positiveBuckets[i]!)

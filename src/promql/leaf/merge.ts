@@ -78,7 +78,8 @@ function concatenate(steps: number, vectors: readonly Vector[], budget: Budget):
   const owners = joined(filled.map((vector) => new Array<Vector>(vector.length).fill(vector)))
   const sourceRows = joined(filled.map(({ labels }) => labels.map((_, row) => row)))
   order.forEach((one, i) => {
-    const [from, row] = [owners[one]!, sourceRows[one]!]
+    const from = owners[one]!
+    const row = sourceRows[one]!
     budget.tick(steps >> 3)
     // Most rows are too short to be worth two views each
     for (let k = 0; k < steps; k++) {

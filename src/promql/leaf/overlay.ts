@@ -52,7 +52,8 @@ function joinRows(vectors: readonly Vector[]): void {
 function moveRow(from: Vector, fromRow: number, to: Vector, toRow: number): void {
   const { steps } = from
   for (let k = 0; k < steps; k++) {
-    const [source, target] = [fromRow * steps + k, toRow * steps + k]
+    const source = fromRow * steps + k
+    const target = toRow * steps + k
     if (from.presence[source] === absent) continue
     to.values[target] = from.values[source]!
     to.presence[target] = from.presence[source]!

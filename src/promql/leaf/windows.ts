@@ -21,7 +21,8 @@ export function rangeOfSteps(leaf: Leaf, from: number, to: number): Readonly<{ s
 }
 
 /** Flags of a step: some series has samples throughout its window; some series has a gap in it. */
-const [spanned, interrupted] = [1, 2]
+const spanned = 1
+const interrupted = 2
 /** A distance of more than this many scrape intervals is a gap. */
 const gapIntervals = 1.5
 /** Assumed for a series with one or two samples. */

@@ -116,7 +116,9 @@ function functionOfTime(whole: Expr): Readonly<{ valueAt: (seconds: number) => n
       return { ...operand, valueAt: (seconds) => -operand.valueAt(seconds), operators: operand.operators + 1 }
     }
     case 'binary': {
-      const [left, right, operate] = [functionOfTime(expr.left), functionOfTime(expr.right), scalarOperation(expr.op)]
+      const left = functionOfTime(expr.left)
+      const right = functionOfTime(expr.right)
+      const operate = scalarOperation(expr.op)
       if (left === null || right === null) return null
       return {
         valueAt: (seconds) => operate(left.valueAt(seconds), right.valueAt(seconds)),

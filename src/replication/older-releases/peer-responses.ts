@@ -12,7 +12,8 @@ export function currentResponse(node: NodeId, request: PeerRequest, response: un
   }
   switch (request.kind) {
     case 'look': {
-      const [zeroes, noes] = [request.shards.map(() => 0), request.shards.map(() => false)]
+      const zeroes = request.shards.map(() => 0)
+      const noes = request.shards.map(() => false)
       const defaults = { applied: zeroes, acked: zeroes, completeMs: zeroes, isSure: noes, isLost: noes, isForgotten: noes }
       return { ...defaults, places: [], kept: [], ...(response as OlderResponses['look']) } satisfies PeerView
     }

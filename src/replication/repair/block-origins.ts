@@ -56,7 +56,8 @@ export class BlockOrigins {
    */
   #scan(scansMin: number): boolean {
     const { disk, logger, dataDirectory, hive } = this.#deps
-    const [checked, found] = [this.#checked, this.#found]
+    const checked = this.#checked
+    const found = this.#found
     const stats = (directory: string): unknown[] => disk.list(directory).map((name) => disk.stat(`${directory}/${name}`))
     let hasConverted = false
     this.#checked = new Map()

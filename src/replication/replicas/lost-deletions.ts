@@ -38,7 +38,9 @@ export async function repeatLostDeletions(
   isWanted: () => boolean,
 ): Promise<void> {
   const { workers, holders, appender, clock } = deps
-  const [nowMs, isMeant, repeated] = [clock.nowMs(), descendsFrom(shard, workers), new Set<string>()]
+  const nowMs = clock.nowMs()
+  const isMeant = descendsFrom(shard, workers)
+  const repeated = new Set<string>()
   const { toMs: newestMs } = await workers.requestOwner(shard, operations.since, { shard, offset: 0 })
   const mayBeLost = (atMs: number): boolean => atMs > Math.min(newestMs, nowMs) - spooledMsMax && atMs < nowMs + toleranceMs
   for (const waitMs of waitsMs) {

@@ -12,7 +12,8 @@ import { sharedRequest } from '../reading/shared-request.ts'
 import { progressTo, readSent, type Sent } from './sent-positions.ts'
 
 /** The least time between two reads of all shards, and the extra time for each shard. */
-const [gapMs, gapPerShardMs] = [100, 5]
+const gapMs = 100
+const gapPerShardMs = 5
 
 export class UnsentMarks {
   readonly #readAll: () => Promise<unknown>

@@ -81,7 +81,8 @@ export class ShardSplitter {
   #isAnnounced(): boolean {
     const { membership } = this.#deps
     const { table } = membership
-    const [shards, wanted] = [table.rows.length, wantedShards(table)]
+    const shards = table.rows.length
+    const wanted = wantedShards(table)
     if (shards !== this.#seen.shards || wanted !== this.#seen.wanted) this.#seen = { shards, wanted, revision: table.revision }
     return currentNodes(table).every(({ number }) => membership.revisionOf(number) >= this.#seen.revision)
   }

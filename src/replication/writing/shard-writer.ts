@@ -306,7 +306,8 @@ export class ShardWriter {
   /** Spools a record, together with the announcements that it depends on. @param offset null if the current log lacks the record. */
   async #spool(record: HintedRecord, offset: Offset | null): Promise<AppendOutcome> {
     const { spool, series } = this.#deps
-    const [shard, announcer] = [this.#shard, this.#deps.announcer()]
+    const shard = this.#shard
+    const announcer = this.#deps.announcer()
     assert(announcer !== null, 'a record is spooled without the appender that knows its series')
     const isSpoolEmpty = spool.isTrimmed(shard) && !spool.holds(shard)
     const saving = series.save(shard, announcer.publisher, announcer.openSeries(shard), isSpoolEmpty)

@@ -52,7 +52,8 @@ export class UnackedRecords {
 
   /** The number of records with this sequence or a lower sequence. */
   #countUpTo(sequence: number): number {
-    let [low, high] = [0, this.#records.length]
+    let low = 0
+    let high = this.#records.length
     while (low < high) {
       const middle = (low + high) >>> 1
       if (this.#records[middle]!.record.sequence <= sequence) low = middle + 1
@@ -105,7 +106,8 @@ export class UnackedRecords {
 
   /** Stops at the first record that no ack covers: NATS accepts records in order, and with a full disk the list may be very long. */
   #removeAcked(): void {
-    let [kept, end] = [0, 0]
+    let kept = 0
+    let end = 0
     for (const unacked of this.#records) {
       const { record, state, sentMs, isSpooling } = unacked
       assert(record.sequence <= (this.#records[end + 1]?.record.sequence ?? Infinity), 'unacked records are out of order')

@@ -91,7 +91,8 @@ export class StoredSeries {
   async lastSampleMs(selector: Selector): Promise<number | null> {
     if (!(await this.hasSamples(selector, 0))) return null
     // Going back in growing steps finds a recent end without reading old blocks again
-    let [startMs, endMs] = [this.nowMs - this.lookbackMs, this.nowMs]
+    let startMs = this.nowMs - this.lookbackMs
+    let endMs = this.nowMs
     while (startMs > 0 && !(await this.hasSamples(selector, startMs))) [startMs, endMs] = [startMs - 4 * (endMs - startMs), startMs]
     return lastWhere(Math.max(startMs, 0), endMs, (timeMs) => this.hasSamples(selector, timeMs))
   }
@@ -111,7 +112,8 @@ export class StoredSeries {
 
 /** Bisects a range for the last multiple of `precisionMs` at which a condition holds. It must hold at the start. */
 async function lastWhere(startMs: number, endMs: number, holds: (timeMs: number) => Promise<boolean>): Promise<number> {
-  let [low, high] = [Math.floor(startMs / precisionMs), Math.ceil(endMs / precisionMs)]
+  let low = Math.floor(startMs / precisionMs)
+  let high = Math.ceil(endMs / precisionMs)
   while (high - low > 1) {
     const middle = Math.floor((low + high) / 2)
     if (await holds(middle * precisionMs)) low = middle

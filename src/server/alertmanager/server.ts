@@ -139,7 +139,9 @@ export class AlertmanagerServer {
     this.#hostNotices = host?.notices
     if (this.#trial !== undefined) this.#shown.set('This is a trial. It notifies nobody, and keeps nothing when it ends.', [])
     const { options, flags, routePrefix } = this.#settings
-    const [clock, logger, metrics] = [this.#clock, this.#logger, this.#metrics]
+    const clock = this.#clock
+    const logger = this.#logger
+    const metrics = this.#metrics
     const ownSecret = { path: `${this.#settings.dataDirectory}/cookie-secret` }
     const access = this.#hostAccess ?? (await openAccess(flags['web.access.file'], { clock, logger, ownSecret }))
     metrics.collect(() => access?.metrics() ?? [])

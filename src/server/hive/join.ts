@@ -72,7 +72,9 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
     logger.warn({}, 'Other nodes cannot reach this one, because --web.listen-address has port 0: give it a fixed port')
   const name = managed?.name ?? (flags['cluster.name'] || `${hostname()}:${port}`)
   const layout = managed?.layout ?? { shards: flags['cluster.shards'], copies: flags['cluster.replicas'] }
-  const [ca, cert, key] = [flags['cluster.nats-ca'], flags['cluster.nats-cert'], flags['cluster.nats-key']]
+  const ca = flags['cluster.nats-ca']
+  const cert = flags['cluster.nats-cert']
+  const key = flags['cluster.nats-key']
   const nats = await openNatsHive(
     {
       servers,

@@ -165,7 +165,8 @@ function unsettledLogs({ membership, workers, hiveLog }: MemberStorageDependenci
   const { rows } = membership.table
   const owed = rows.filter(({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity).length
   const lost = rows.filter((_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard)).length
-  const [{ outdated }, recordsSpooled] = [replicas, hiveLog.spool.records]
+  const { outdated } = replicas
+  const recordsSpooled = hiveLog.spool.records
   return [
     ...(lost === 0 ? [] : [`the NATS servers lack the logs of ${lost} shards, and new ones are begun`]),
     ...(owed === 0 ? [] : [`${owed} shards lack samples that other nodes may have, and wait for them`]),

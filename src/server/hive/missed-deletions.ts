@@ -65,7 +65,8 @@ export async function missedDeletions(
 
 function readCatalog({ flags }: Settings, deps: Dependencies): Promise<Catalog> {
   const file = flags['objstore.config-file']
-  const [environment, userAgent] = [process.env, `Promhive/${buildInfo.version}`]
+  const environment = process.env
+  const userAgent = `Promhive/${buildInfo.version}`
   const ports = { ...deps, environment, userAgent, http: nodeHttp({ environment, userAgent }), keys: nodeKeys() }
   const readConfig = (): string => (file === '' ? flags['objstore.config'] : decodeText(deps.disk.read(file)))
   const bucket = new ConfiguredBucket(readConfig, file || '--objstore.config', ports)

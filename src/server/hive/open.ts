@@ -96,7 +96,8 @@ export async function openHiveNode(
     startOver(deps.disk, dataDirectory)
   }
   const http = nodeHttp({ environment: {}, userAgent: 'promhive' })
-  const [statefulSet, kubeconfig] = [flags['cluster.stateful-set'], flags['kubernetes.monitors.kubeconfig-file']]
+  const statefulSet = flags['cluster.stateful-set']
+  const kubeconfig = flags['kubernetes.monitors.kubeconfig-file']
   const ports = { disk: deps.disk, http, environment: process.env, logger }
   const hive = await joinHive(
     {

@@ -22,7 +22,8 @@ type Responder = Readonly<{ respond(secret: string, body: Uint8Array, gone: Canc
 
 /** The response to a wrong secret; null if it is correct. */
 function secretRefusal(secret: string, hiveSecret: string): Reply | null {
-  const [given, wanted] = [utf8Bytes(secret), utf8Bytes(hiveSecret)]
+  const given = utf8Bytes(secret)
+  const wanted = utf8Bytes(hiveSecret)
   const isCorrect = given.length === wanted.length && timingSafeEqual(given, wanted)
   return isCorrect ? null : { status: 403, body: utf8Bytes('this is for nodes of the hive') }
 }

@@ -27,7 +27,8 @@ export type EditingDependencies = FolderDependencies &
 
 export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
   const { library, saved, given, documents, logger } = deps
-  const [folder, sharing] = [documents.folder('sharedDashboards'), documents.sharing('sharedDashboards')]
+  const folder = documents.folder('sharedDashboards')
+  const sharing = documents.sharing('sharedDashboards')
   const store = new DashboardStore({
     library,
     sharing,

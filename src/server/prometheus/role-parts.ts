@@ -254,7 +254,8 @@ export function createScrapes(
   onAppended: (isStored: boolean) => void,
 ): ScrapeManager {
   const appender = storage.appender.lingering()
-  const [stored, failed] = [() => onAppended(true), () => onAppended(false)]
+  const stored = () => onAppended(true)
+  const failed = () => onAppended(false)
   const { flags, features } = settings
   const { clock, random, hive, metrics, logger } = ports
   const scrapeLogger = logger.child({ component: 'scrape manager' })

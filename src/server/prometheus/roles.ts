@@ -138,7 +138,9 @@ export class Roles {
   /** Registers handlers for all requests and orders to this node. */
   #respond(): void {
     const { control } = this
-    const [scrapes, rules, notifier] = [this.#scrapes, this.#rules, this.#notifier]
+    const scrapes = this.#scrapes
+    const rules = this.#rules
+    const notifier = this.#notifier
     control.handle(assignAlerting, (alerting) => (notifier.apply(alerting), null))
     control.handle(assignGroups, async (groups) => (await rules.apply(groups), null))
     control.handle(assignJobs, async (jobs) => (await scrapes.applyConfig(jobs), null))

@@ -149,7 +149,8 @@ export class Server {
     this.#settings = settings
     this.#logger = logger
     this.#deps = deps
-    const [clock, metrics] = [this.#clock, this.#metrics]
+    const clock = this.#clock
+    const metrics = this.#metrics
     const { disk, http } = (this.#outside = serverOutside(metrics, deps.trial))
     this.#receiving = new Receiving(clock, deps.member?.hive ?? null, settings.memory.headBytes)
     this.#watch = new LoopWatch(logger)
@@ -283,7 +284,10 @@ export class Server {
     const { isAgent, hasHistory, dataDirectory } = this.#settings
     const logger = this.#logger
     const { member, alertmanager, loaded, compute } = this.#deps
-    const [disk, clock, metrics, random] = [this.#outside.disk, this.#clock, this.#metrics, this.#random]
+    const disk = this.#outside.disk
+    const clock = this.#clock
+    const metrics = this.#metrics
+    const random = this.#random
     // data of a Prometheus must be imported before newer samples are appended
     const taken = isAgent
       ? null

@@ -50,7 +50,8 @@ export function* copyIncidents(
   backup: string,
   folders = stateFolders,
 ): Steps {
-  const [from, to] = [`${dataDirectory}/${incidentsFile}`, `${backup}/${incidentsFile}`]
+  const from = `${dataDirectory}/${incidentsFile}`
+  const to = `${backup}/${incidentsFile}`
   if (!folders.includes(directoryOf(incidentsFile)) || !disk.exists(from)) return
   disk.makeDirectory(directoryOf(to))
   const piece = new Uint8Array(1 << 20)

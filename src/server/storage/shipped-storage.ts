@@ -70,7 +70,8 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
     async survey() {
       // First the heads: samples that are cut meanwhile are then in both instead of neither
       const heads = await holders.requestAll(operations.status, { idleBeforeMs: Math.max(dueUntilMs(), status().uploadedUntilMs) })
-      const [uncut, nowMs] = [heads.flatMap((head) => head.uncut ?? []), clock.monotonicMs()]
+      const uncut = heads.flatMap((head) => head.uncut ?? [])
+      const nowMs = clock.monotonicMs()
       uncutSinceMs = new Map(uncut.map(({ key }) => [key, uncutSinceMs.get(key) ?? nowMs]))
       const blocks = await (hive?.collectedBlocks() ?? workers.requestAll(operations.blocks, null))
       return {

@@ -252,7 +252,8 @@ function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array
 
 /** The part with an entry. Start zeros can divide a record into as many parts as it has samples, so this is a binary search. */
 function partOf({ parts }: RecordWaiter, end: 'to' | 'histogramTo', index: number): RecordWaiter['parts'][number] | undefined {
-  let [low, high] = [0, parts.length]
+  let low = 0
+  let high = parts.length
   while (low < high) {
     const middle = (low + high) >>> 1
     if (parts[middle]![end] > index) high = middle

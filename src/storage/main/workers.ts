@@ -479,7 +479,8 @@ export class StorageWorkers {
     )
     if (reservation !== null) {
       // the worker charges the reservation until it responds, even if the query has failed elsewhere
-      const [release, endTask] = [reservation.retain(), this.load.begin(worker, 'query')]
+      const release = reservation.retain()
+      const endTask = this.load.begin(worker, 'query')
       const end = (): void => (endTask(), release())
       response.then(end, end)
     }

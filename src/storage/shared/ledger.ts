@@ -62,7 +62,8 @@ export function resolved(deletions: readonly BatchDeletion[], offset: number, le
     if (reapplies === undefined) return isRepeat && applied.some((one) => implies(one, requested!)) ? [] : [deletion]
     return earlier.flatMap(({ matchers, request, ...times }) => {
       if (request === undefined || reapplies.known.includes(request.id)) return []
-      const [startMs, endMs] = [Math.max(times.startMs, reapplies.startMs), Math.min(times.endMs, request.endMs, reapplies.endMs)]
+      const startMs = Math.max(times.startMs, reapplies.startMs)
+      const endMs = Math.min(times.endMs, request.endMs, reapplies.endMs)
       return startMs > endMs ? [] : [{ ...never, matchers, startMs, endMs }]
     })
   })

@@ -13,6 +13,7 @@ export function successorOf(id: number, known: ReadonlyMap<number, unknown>): nu
 
 /** Whether a new publisher ends an earlier one. Node 0 is a node outside a hive, so no other publisher writes at the same time. */
 export function replaces(id: number, earlier: number): boolean {
-  const [node, its] = [Math.floor(id / publisherEpochs), Math.floor(earlier / publisherEpochs)]
+  const node = Math.floor(id / publisherEpochs)
+  const its = Math.floor(earlier / publisherEpochs)
   return its === node || its === 0 || node === 0
 }

@@ -48,7 +48,9 @@ export class RecentSamples {
     this.#records.push({ shard, publisher, sequence, start: this.#end, length, appliedMs })
     if (!this.#newest.has(publisher)) this.#newest.set(publisher, [])
     this.#newest.get(publisher)![shard] = sequence
-    const [ringSeries, ringTimes, newestTimes] = [this.#series, this.#times, this.#head.xor.times]
+    const ringSeries = this.#series
+    const ringTimes = this.#times
+    const newestTimes = this.#head.xor.times
     const mask = ringSeries.length - 1
     for (let i = 0, at = this.#end & mask; i < length; i++, at = (at + 1) & mask) {
       const entry = seriesOf[i < floats ? refs[i]! : histograms[i - floats]!.ref] ?? 0
@@ -90,7 +92,8 @@ export class RecentSamples {
     const { hidden, shown } = this.#divide(isolation)
     if (hidden.length === 0) return null
     const caps = new SeriesCaps(this.#head.xor.times.length)
-    const [ringSeries, ringTimes] = [this.#series, this.#times]
+    const ringSeries = this.#series
+    const ringTimes = this.#times
     const mask = ringSeries.length - 1
     for (const [from, to] of hidden)
       for (let at = from; at < to; at++) {

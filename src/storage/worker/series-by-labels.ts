@@ -70,7 +70,8 @@ class PairLists {
   /** Replaces the pairs in the lists by their ranks. */
   rank(starts: readonly number[]): void {
     const { used } = this
-    const [lists, ranks] = [this.#lists, this.#ranks]
+    const lists = this.#lists
+    const ranks = this.#ranks
     for (let i = 0; i < used.length; i++) ranks[used[i]! + 1] = i + 1
     for (const start of starts) for (let at = start; lists[at] !== 0; at++) lists[at] = ranks[lists[at]!]!
     freeColumn(ranks)

@@ -40,7 +40,8 @@ export function uncutSamples(shard: Shard): readonly UncutSamples[] {
   const { id, applied, head, minTime, maxTime, totals } = shard
   if (described.get(shard)?.applied === applied) return described.get(shard)!.uncut
   const { chunkRangeMs } = head.options
-  const [counts, columns] = [new Map<number, number>(), new SampleColumns()]
+  const counts = new Map<number, number>()
+  const columns = new SampleColumns()
   for (const series of shard.members()) {
     if (!head.outOfOrder.has(series)) continue
     columns.clear()

@@ -31,7 +31,8 @@ export class CostComparison {
   }
 
   result(): TrialReport['cost'] {
-    const [last, ms] = [this.#last, this.#sum('ms')]
+    const last = this.#last
+    const ms = this.#sum('ms')
     const none = (note: string): TrialReport['cost'] => ({ figures: null, note })
     if (last === null) return none('Measured only while both scrape the same targets and run the same rules.')
     if (Number.isNaN(last.theirs.cpuSeconds + last.theirs.memoryBytes))

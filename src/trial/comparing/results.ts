@@ -27,9 +27,11 @@ export function pointsOf(data: unknown): Points {
 /** Null if the results are equal. */
 export function firstDifference(ours: Points, theirs: Points, isEqual = isSame): Readonly<{ timeMs: number; text: string }> | null {
   for (const series of new Set([...ours.keys(), ...theirs.keys()])) {
-    const [own, other] = [ours.get(series), theirs.get(series)]
+    const own = ours.get(series)
+    const other = theirs.get(series)
     for (const timeMs of new Set([...(own?.keys() ?? []), ...(other?.keys() ?? [])])) {
-      const [a, b] = [own?.get(timeMs), other?.get(timeMs)]
+      const a = own?.get(timeMs)
+      const b = other?.get(timeMs)
       if (!isEqual(a, b)) return { timeMs, text: `${series} is ${shown(a)} in Promhive, and ${shown(b)} in Prometheus.` }
     }
   }

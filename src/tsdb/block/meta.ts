@@ -83,7 +83,8 @@ export function isOfStaleSeries({ compaction }: BlockMeta): boolean {
 export function byPrecedence(a: BlockMeta, b: BlockMeta): number {
   if (isOfStaleSeries(a) !== isOfStaleSeries(b)) return isOfStaleSeries(a) ? -1 : 1
   if (isOfStaleSeries(a)) return b.minTime - a.minTime || a.maxTime - b.maxTime || (a.ulid > b.ulid ? -1 : 1)
-  const [rank, other] = [arrivalOf(a), arrivalOf(b)]
+  const rank = arrivalOf(a)
+  const other = arrivalOf(b)
   if (rank !== other) return rank < other ? -1 : 1
   return b.minTime - a.minTime || (a.ulid > b.ulid ? -1 : 1)
 }

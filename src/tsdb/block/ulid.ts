@@ -53,7 +53,8 @@ export function blockUlid(shard: number, windowStartMs: number, windowEndMs: num
  * time, the first one counts.
  */
 export function lateBlockUlid(shard: number, windowStartMs: number, windowEndMs: number, offset: number): string {
-  const [time, rest] = [letters(windowEndMs, 10), ulidFrom(0, `${windowStartMs} out of order`).slice(-4)]
+  const time = letters(windowEndMs, 10)
+  const rest = ulidFrom(0, `${windowStartMs} out of order`).slice(-4)
   return time + letters(offset, 10) + letters(shard, 2) + rest
 }
 

@@ -84,6 +84,7 @@ export class LateLists {
     }
     if (this.#live > 0) return
     ;[this.#times, this.#bits, this.#next] = [new Float64Array(0), new Uint32Array(0), new Uint32Array(0)]
-    ;[this.#end, this.#free] = [1, 0]
+    this.#end = 1
+    this.#free = 0
   }
 }

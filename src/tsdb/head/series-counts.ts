@@ -10,7 +10,8 @@ export function openChunks(head: Head): number {
 
 /** Number of series whose newest sample is a native histogram, and of the buckets in their open chunks. */
 export function histogramCounts(head: Head): Readonly<{ histogramSeries: number; histogramBuckets: number }> {
-  let [histogramSeries, histogramBuckets] = [0, 0]
+  let histogramSeries = 0
+  let histogramBuckets = 0
   for (let series = 0; series < head.count; series++) if (head.xor.counts[series] === 0 && head.isHistogram(series)) histogramSeries++
   for (const { buckets } of head.histograms.slots.values()) histogramBuckets += buckets
   return { histogramSeries, histogramBuckets }

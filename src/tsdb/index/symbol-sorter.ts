@@ -102,7 +102,8 @@ function* entriesOf(run: SpilledList): Generator<RunEntry, undefined> {
 
 function* merged(runs: readonly SpilledList[]): Generator<RunEntry, undefined> {
   if (runs.length === 1) return yield* entriesOf(runs[0]!)
-  const [left, right] = [merged(runs.slice(0, runs.length >>> 1)), merged(runs.slice(runs.length >>> 1))]
+  const left = merged(runs.slice(0, runs.length >>> 1))
+  const right = merged(runs.slice(runs.length >>> 1))
   let next = right.next().value
   for (const entry of left) {
     for (; next !== undefined && compareBytes(next.text, entry.text) < 0; next = right.next().value) yield next

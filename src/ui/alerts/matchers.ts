@@ -10,7 +10,8 @@ export function readMatchers(text: string): readonly Matcher[] | null {
     const found = /^("(?:[^"\\]|\\.)*"|[^\s=!~,"{}]+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|[^\s,"{}]*)\s*(?:[,\n]\s*|$)/s.exec(rest)
     if (found === null) return null
     const [whole, name, kind, value] = found as unknown as readonly [string, string, string, string]
-    const [plainName, plainValue] = [unquoted(name), unquoted(value)]
+    const plainName = unquoted(name)
+    const plainValue = unquoted(value)
     if (plainName === null || plainValue === null) return null
     matchers.push({ name: plainName, value: plainValue, isRegex: kind.endsWith('~'), isEqual: kind.startsWith('=') })
     rest = rest.slice(whole.length)

@@ -58,7 +58,8 @@ export function arranged(
   isEdited = false,
 ): Readonly<{ sections: readonly Section[]; isCut: boolean }> {
   const sections: Section[] = []
-  let [count, isCut] = [0, false]
+  let count = 0
+  let isCut = false
   const copiesWithin = (outer: Copy, panel: PanelData | null): readonly Copy[] =>
     copiesFor(panel?.repeat ?? '', { ...scope, ...outer.scope })
       .map((copy) => ({ key: outer.key + copy.key, scope: { ...outer.scope, ...copy.scope } }))

@@ -47,7 +47,8 @@ function luminance(rgb: Rgb): number {
 }
 
 export function contrast(a: Rgb, b: Rgb): number {
-  const [one, other] = [luminance(a), luminance(b)]
+  const one = luminance(a)
+  const other = luminance(b)
   return (Math.max(one, other) + 0.05) / (Math.min(one, other) + 0.05)
 }
 

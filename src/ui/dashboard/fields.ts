@@ -147,7 +147,8 @@ export function colorFor(value: Cell, display: FieldData, range: Range, index: n
 /** The range of a panel. If the file does not define it, it follows from the values. */
 export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
   if (display.min !== undefined && display.max !== undefined) return { min: display.min, max: display.max }
-  let [min, max] = [Infinity, -Infinity]
+  let min = Infinity
+  let max = -Infinity
   for (const { kind, values } of fields) {
     if (kind !== 'number') continue
     for (const value of values)
@@ -228,7 +229,8 @@ export function singlesOf(
   const columnsOf = Map.groupBy(items, ({ frame }) => frame)
   const countMax = Math.min(singlesMax, showsRows ? limit || rowsMax : Infinity)
   const singles: Single[] = []
-  let [count, total] = [0, 0]
+  let count = 0
+  let total = 0
   for (const item of items.filter((one) => one.display.isHidden !== true && isSelected(fields, one))) {
     const values = showsRows ? item.field.values : calcs.map((calc) => reduced(item.field.values, calc))
     for (const [row, value] of values.entries()) {

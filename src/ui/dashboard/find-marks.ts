@@ -71,7 +71,8 @@ function versionChanges(series: Series): VersionChange[] {
     values.map(([step, text]) => ({ step, version: metric['version']!, isLast: text === '1' })),
   )
   const changes: VersionChange[] = []
-  let [known, previous] = [new Set<string>(), 0]
+  let known = new Set<string>()
+  let previous = 0
   for (const [step, all] of [...Map.groupBy(samples, (one) => one.step)].sort(([a], [b]) => a - b)) {
     const passing = all.filter(({ version, isLast }) => !isLast && !known.has(version))
     // After another version, a known one is a rollback
@@ -109,7 +110,8 @@ export function alertMarks(incidents: readonly ListedIncident[], samples: Series
     const known = indexes.flatMap((index) => index.get(alertKey(labels)) ?? [])
     const spans: Firing[] = []
     for (const [seconds] of values) {
-      const [ms, last] = [Math.round(seconds * 1000), spans.at(-1)]
+      const ms = Math.round(seconds * 1000)
+      const last = spans.at(-1)
       if (known.some(({ fromMs, toMs }) => ms >= fromMs && ms <= toMs + Math.max(stepMs, lookbackMs))) continue
       if (last !== undefined && ms - last.toMs <= stepMs) last.toMs = ms
       else spans.push({ labels, fromMs: ms, toMs: ms })

@@ -43,7 +43,8 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
 
 /** @param icon consists of paths only. */
 function drawEvent({ ctx, bbox }: uPlot, x: number, icon: IconNode): void {
-  const [size, dash] = [iconPx * devicePixelRatio, 3 * devicePixelRatio]
+  const size = iconPx * devicePixelRatio
+  const dash = 3 * devicePixelRatio
   for (let y = size; y < bbox.height - dash; y += 2 * dash) ctx.fillRect(Math.round(x), bbox.top + y, devicePixelRatio, dash)
   ctx.save()
   ctx.translate(x - size / 2, bbox.top - size / 6)

@@ -12,7 +12,8 @@ const sumOf = (values: readonly number[]): number => values.reduce((sum, value) 
 const ascending = (values: readonly number[]): number[] => values.toSorted((a, b) => a - b)
 
 function median(values: readonly number[]): number {
-  const [sorted, middle] = [ascending(values), (values.length - 1) / 2]
+  const sorted = ascending(values)
+  const middle = (values.length - 1) / 2
   return (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2
 }
 

@@ -22,7 +22,8 @@ export function Popover({ anchor, label, close, align = 'start', class: own, chi
   const latestClose = useRef(close)
   latestClose.current = close
   useLayoutEffect(() => {
-    const [element, beside] = [layer.current!, anchor.current!]
+    const element = layer.current!
+    const beside = anchor.current!
     const open = new AbortController()
     element.showPopover()
     // The library is no part of a page's first load. If it cannot be loaded, the popover stays in the middle of the window

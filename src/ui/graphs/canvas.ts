@@ -57,7 +57,8 @@ export const zoomBy = (zoom: (startMs: number, endMs: number) => void) => [
 /** Makes a graph follow the size of its place. @returns a function that ends both. */
 export function fitted(plot: uPlot, box: HTMLElement, heightOf = (): number => plot.height): () => void {
   const watch = new ResizeObserver(() => {
-    const [width, height] = [box.clientWidth, heightOf()]
+    const width = box.clientWidth
+    const height = heightOf()
     if (width !== plot.width || Math.abs(height - plot.height) > 1) plot.setSize({ width, height })
   })
   watch.observe(box)
@@ -87,7 +88,8 @@ export function drawCells(plot: uPlot, color: string | ((share: number) => strin
     ctx.fillStyle = typeof color === 'string' ? color : color(share)
     // A square root makes small counts visible next to large ones
     if (typeof color === 'string') ctx.globalAlpha = 0.08 + 0.92 * Math.sqrt(share)
-    const [left, top] = [pixel(from, 'x'), pixel(high, 'y')]
+    const left = pixel(from, 'x')
+    const top = pixel(high, 'y')
     ctx.fillRect(left, top, Math.max(1, pixel(to, 'x') - left), Math.max(1, pixel(low, 'y') - top))
   }
   ctx.restore()

@@ -188,7 +188,10 @@ const drawn = (column: Line['column']): readonly (number | null)[] =>
     : (column as readonly (number | null)[])
 
 function figuresOf(column: Line['column']) {
-  let [min, max, sum, count] = [Infinity, -Infinity, 0, 0]
+  let min = Infinity
+  let max = -Infinity
+  let sum = 0
+  let count = 0
   for (let i = 0; i < column.length; i++) {
     const value = column[i]
     if (typeof value !== 'number') continue

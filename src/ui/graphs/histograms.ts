@@ -38,7 +38,8 @@ export function boundsOf(columns: readonly Column[]): { low: number; high: numbe
   const usable = isLog ? finite.filter((value) => value > 0) : finite
   // All observations are zero, or all buckets are unbounded
   if (usable.length === 0) return { low: -1, high: 1, isLog: false }
-  let [low, high] = [Infinity, -Infinity]
+  let low = Infinity
+  let high = -Infinity
   for (const value of usable) [low, high] = [Math.min(low, value), Math.max(high, value)]
   // The first and last buckets may have no bound
   if (fields.some((field) => field.low < low)) low = isLog ? low / 2 : low - (high - low) / 10
@@ -48,7 +49,8 @@ export function boundsOf(columns: readonly Column[]): { low: number; high: numbe
 
 /** Powers of ten. If there are only a few, also 2 and 5 times these. */
 export function decadesOf(low: number, high: number): number[] {
-  const [from, to] = [Math.floor(Math.log10(low)), Math.ceil(Math.log10(high))]
+  const from = Math.floor(Math.log10(low))
+  const to = Math.ceil(Math.log10(high))
   const factors = to - from > 3 ? [1] : [1, 2, 5]
   const all = Array.from({ length: to - from + 1 }, (_, i) => factors.map((factor) => factor * 10 ** (from + i))).flat()
   return all.filter((value) => value >= low && value <= high)

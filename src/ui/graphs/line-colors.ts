@@ -13,7 +13,8 @@ export const colors = [
 ] as const
 export const colorOf = (index: number): string => colors[index % colors.length]!
 
-export const [grey, red] = [colors[7], colors[8]]
+export const grey = colors[7]
+export const red = colors[8]
 
 /** A strong line is thicker, and comes first in the tooltip. */
 export type LineStyle = Readonly<{ color: string; isDashed?: boolean; isStrong?: boolean }>

@@ -245,7 +245,8 @@ function rangeOf(
 function roomyRange(min: number | null, max: number | null, threshold: number | null, fromZero: boolean): [number, number] {
   const all = [min, max, threshold].filter((value) => value !== null && Number.isFinite(value)) as number[]
   if (all.length === 0) return [0, 1]
-  const [low, high] = [Math.min(smallest(all), smallest(fromZero ? [0] : [])), largest(all)]
+  const low = Math.min(smallest(all), smallest(fromZero ? [0] : []))
+  const high = largest(all)
   if (low === high) return low === 0 ? [threshold === null ? 0 : -0.1, 1] : low > 0 ? [0, high * 1.2] : [low * 1.2, 0]
   const room = (high - low) * 0.08
   // The threshold's tag, and a line at the threshold, must stay clear of the time axis

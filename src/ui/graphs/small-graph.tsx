@@ -29,7 +29,8 @@ export function SmallGraph({ expr, reading, range }: { expr: string; reading: st
   const unit = useUnit(isInView || answer !== null ? [expr] : [])
   const points = (answer?.data.result[0]?.values ?? []).filter(([, value]) => Number.isFinite(Number(value)))
   const values = points.map(([, value]) => Number(value))
-  const [low, high] = [smallest(values), largest(values)]
+  const low = smallest(values)
+  const high = largest(values)
   // A constant lies in the middle, and zero at the lower edge
   const margin = (high - low) / 4 || Math.abs(low) || 1
   return (

@@ -3,7 +3,9 @@ import { decimalSteps } from './decimal-steps.ts'
 
 const powersOfTwo = Array.from({ length: 70 }, (_, power) => 2 ** power)
 
-const [minute, hour, day] = [60, 3_600, 86_400]
+const minute = 60
+const hour = 3_600
+const day = 86_400
 const clockSteps = [
   ...[1, minute].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((count) => count * unit)),
   ...[1, 2, 3, 6, 12].map((count) => count * hour),

@@ -56,7 +56,8 @@ function unitOfPart({ name, text, type, parts }: QueryPart, isObserved = false):
   // A quantile has the unit of the observations, not that of their rate
   if (word === 'histogram_quantile' || word === 'histogram_avg') return rateless(parts.at(-1)!)
   if (comparisons.test(name) || /^(and|or|unless)\b/.test(name)) return units[0] ?? none
-  const [left, right] = [units[0] ?? null, units[1] ?? null]
+  const left = units[0] ?? null
+  const right = units[1] ?? null
   const isNumber = units.length < 2 || left === null || right === null
   if (name.startsWith('*') || name.startsWith('^') || name.startsWith('%')) return none
   if (name.startsWith('/')) {

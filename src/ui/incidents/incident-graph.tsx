@@ -32,7 +32,8 @@ export function IncidentGraph({ expr, forMs, labels, selector, unit, range: want
   const [at, setAt] = useState<number | null>(null)
   const parts = useApi<QueryParts>('api/promhive/query_parts', { query: expr }).answer?.data
   const stepMs = Math.ceil((wanted.endMs - wanted.startMs) / steps / 1000) * 1000
-  const [startMs, endMs] = [Math.floor(wanted.startMs / stepMs) * stepMs, Math.floor(wanted.endMs / stepMs) * stepMs]
+  const startMs = Math.floor(wanted.startMs / stepMs) * stepMs
+  const endMs = Math.floor(wanted.endMs / stepMs) * stepMs
   // A range may reach into the future, where an active incident must not be drawn
   const activeUntilMs = Math.min(endMs, now)
   const range = inSeconds({ startMs, endMs })

@@ -18,7 +18,8 @@ export function selectorsOf(search: string): string[] | null {
 /** The range of an address without `from`: the duration `last`, or a day, before `to`. */
 export function defaultRange(parameters: URLSearchParams): TimeRange {
   const last = parameters.get('last') ?? ''
-  const [lastMs, to] = [readDuration(last), parameters.get('to') ?? 'now']
+  const lastMs = readDuration(last)
+  const to = parameters.get('to') ?? 'now'
   const endMs = to.startsWith('now') ? null : timeOf(to, 0, true)
   if (endMs !== null) return { from: new Date(Math.max(0, endMs - (lastMs ?? 86_400_000))).toISOString(), to }
   return { from: `now-${lastMs === null ? '24h' : /^\d+[smhdwy]$/.test(last) ? last : `${Math.ceil(lastMs / 1000)}s`}`, to: 'now' }

@@ -15,7 +15,8 @@ const columnsOfPages = { incidents: 'Incidents', paged: 'Notified', pagedAtNight
 const columnsOfIncidents = { incidents: 'Incidents', atNight: 'At night', short }
 type Column = keyof typeof columnsOfPages | keyof typeof columnsOfIncidents
 
-const [fewRules, manyRules] = [5, 50]
+const fewRules = 5
+const manyRules = 50
 
 type Props = Readonly<{
   summary: IncidentSummary

@@ -9,7 +9,8 @@ export function ShortlyBefore({ incident: { id, labels, startMs }, now }: { inci
   const { state, answer } = useNearby({ id, labels }, [rangeBefore(startMs)], now)
   if (answer === null) return null
   const latestFirst = (events: readonly NearbyEvent[]) => events.filter(({ atMs, level }) => atMs <= startMs || level === 'bad').reverse()
-  const [related, elsewhere] = [latestFirst(answer.related), latestFirst(answer.elsewhere)]
+  const related = latestFirst(answer.related)
+  const elsewhere = latestFirst(answer.elsewhere)
   return (
     <>
       {related.length + elsewhere.length === 0 && state === 'current' && answer.gaps.length === 0 && (

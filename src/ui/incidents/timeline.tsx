@@ -28,7 +28,8 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   const events: ShownEvent[] = [...related, ...recorded].sort((a, b) => a.atMs - b.atMs)
   const before = events.filter(({ atMs }) => atMs < startMs)
   const after = endMs === null ? [] : events.filter(({ atMs }) => atMs > recorded.at(-1)!.atMs)
-  const [first, last] = [ranges[0]!, ranges[1]]
+  const first = ranges[0]!
+  const last = ranges[1]
   const skipped = `from ${exactClock(first.endMs, startMs)}${last === undefined ? ' on' : ` to ${exactClock(last.startMs, startMs)}`}`
   const notes = [
     ...limits,

@@ -35,7 +35,10 @@ export default function ClusterPage() {
   const down = members.filter(isDown)
   const shards = shardHealth(status, replicas)
   const count = (state: string): number => shards.filter((shard) => shard.state === state).length
-  const [lost, short, damaged, healthy] = [count('unavailable'), count('short'), count('damaged'), count('healthy')]
+  const lost = count('unavailable')
+  const short = count('short')
+  const damaged = count('damaged')
+  const healthy = count('healthy')
   const { natsServers = [], machineLoss } = status
   const natsTroubled = troubledNatsServers(status).length
   const isRelieved = members.some(({ slow, scrapes }) => slow !== undefined || scrapes === 'handed-over')

@@ -15,7 +15,8 @@ import { agoText, bytesText, clockText, countText, durationText, timeText } from
 import styles from './storage/bucket-history.module.css'
 
 /** The numbers of gaps that are listed, and that are drawn. */
-const [gapsMax, drawnGapsMax] = [5, 200]
+const gapsMax = 5
+const drawnGapsMax = 200
 const problemsMax = 100
 
 export default function HistoryPage() {

@@ -104,7 +104,8 @@ export default function RulesPage() {
 function Figures({ groups, rules }: Readonly<{ groups: readonly Group[]; rules: readonly Rule[] }>) {
   const count = (test: (rule: Rule) => boolean): number => rules.filter(test).length
   const alerting = count(({ type }) => type === 'alerting')
-  const [healthy, broken] = [count((rule) => stateOf(rule) === 'ok'), count(isBroken)]
+  const healthy = count((rule) => stateOf(rule) === 'ok')
+  const broken = count(isBroken)
   const pending = count((rule) => isInState(rule, 'pending'))
   const busiest = groups.reduce((a, b) => (loadOf(b) > loadOf(a) ? b : a))
   return (

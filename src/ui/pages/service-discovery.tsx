@@ -15,7 +15,8 @@ import { ChosenPool } from './targets/chosen-pool.tsx'
 import { DiscoveredTargets } from './targets/discovered-targets.tsx'
 
 /** Each open pool makes a request, so only the first few small ones open by themselves. */
-const [openPoolsMax, smallPoolMax] = [8, 10]
+const openPoolsMax = 8
+const smallPoolMax = 10
 
 export default function DiscoveryPage() {
   const { answer } = useApi<Readonly<{ scrapePools: readonly string[] }>>('api/v1/scrape_pools', {}, 30_000)
@@ -71,7 +72,8 @@ export default function DiscoveryPage() {
           <Empty icon={SearchX} title={isSearched || pool !== '' ? 'No discovered target matches the filter.' : 'No target was dropped.'} />
         ))}
       {shown.map((name, i) => {
-        const [keptCount, droppedCount] = [keptIn.get(name) ?? 0, droppedIn.get(name) ?? 0]
+        const keptCount = keptIn.get(name) ?? 0
+        const droppedCount = droppedIn.get(name) ?? 0
         const isSmall = isCounted && keptCount + droppedCount <= smallPoolMax
         return (
           <FoldCard

@@ -93,7 +93,8 @@ function Queries() {
 }
 
 /** The link leads to the whole query. */
-const [queryLengthMax, ownLengthMax] = [200, 50]
+const queryLengthMax = 200
+const ownLengthMax = 50
 
 /** Queries that the pages generate are labelled and kept short, so that those of users stand out. */
 function QueryText({ query }: Readonly<{ query: string }>) {

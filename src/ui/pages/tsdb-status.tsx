@@ -79,7 +79,8 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   const query = { 'match[]': selectorOf(scope), focusLabel: label === '' ? 'job' : label, limit: '20' }
   const status = useApi<TsdbStatusData>('api/v1/status/tsdb', query)
   const grown = useApi<GrowthData>('api/promhive/cardinality/growth', { ...query, limit: '10', window })
-  const [counts, growth] = [status.answer?.data, grown.answer?.data]
+  const counts = status.answer?.data
+  const growth = grown.answer?.data
   const listed = [...(growth?.seriesByMetricName ?? []), ...(counts?.seriesCountByMetricName ?? [])].map(({ name }) => name)
   const isKnown = counts !== undefined && grown.state !== 'loading' && label === ''
   const used = useApi<MetricUseData>(isKnown && !isTenant ? 'api/promhive/cardinality/use' : '', { metric: [...new Set(listed)] })
@@ -94,7 +95,9 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   }
   const jobs = { what: 'Job', scopeOf: (name: string): Scope => ({ job: name, metric, label: '' }) }
   const labels = { what: 'Label', unit: 'Values', scopeOf: (name: string): Scope => ({ job, metric, label: name }) }
-  const [showsJobs, showsMetrics, showsLabels] = [job + label === '', metric + label === '', label === '']
+  const showsJobs = job + label === ''
+  const showsMetrics = metric + label === ''
+  const showsLabels = label === ''
   const ownLabels = <T extends Readonly<{ name: string }>>(rows: readonly T[]): T[] =>
     rows.filter(({ name }) => (name !== '__name__' || metric === '') && (name !== 'job' || job === ''))
   const unused = use?.metrics.filter(isUnused).map(({ name }) => name) ?? []

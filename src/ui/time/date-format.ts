@@ -9,13 +9,17 @@ export function dateText(ms: number, format: string): string {
   if (!(ms > -3e13 && ms < 2e14)) return String(ms)
   const offsetMs = zoneOffsetMs(ms)
   const at = new Date(ms + offsetMs)
-  const [month, day, weekday, hour] = [at.getUTCMonth() + 1, at.getUTCDate(), at.getUTCDay(), at.getUTCHours()]
+  const month = at.getUTCMonth() + 1
+  const day = at.getUTCDate()
+  const weekday = at.getUTCDay()
+  const hour = at.getUTCHours()
   const numbers: Readonly<Record<string, number>> = {
     Y: at.getUTCFullYear(), Q: Math.ceil(month / 3), M: month, D: day, d: weekday, E: weekday || 7, H: hour, h: hour % 12 || 12,
     m: at.getUTCMinutes(), s: at.getUTCSeconds(), X: Math.floor(ms / 1000), x: Math.trunc(ms),
   } // prettier-ignore
   return format.replace(dateTokens, (token) => {
-    const [letter, { length }] = [token[0]!, token]
+    const letter = token[0]!
+    const { length } = token
     if (/^(MMM|dd)/.test(token))
       return at.toLocaleString('en', { timeZone: 'UTC', [letter === 'M' ? 'month' : 'weekday']: 'long' }).slice(0, length < 4 ? length : 9)
     if (token === 'Do') return `${day}${['th', 'st', 'nd', 'rd'][day > 20 ? day % 10 : day] ?? 'th'}`

@@ -53,8 +53,10 @@ function TypedRange({ range, set }: Pick<PanelProps, 'range' | 'set'>) {
   const [typed, setTyped] = useState({ from: endText(range.from), to: endText(range.to) })
   const [hasTried, setTried] = useState(false)
   const now = nowMs()
-  const [from, to] = [readEnd(typed.from, false), readEnd(typed.to, true)]
-  const [startMs, endMs] = [from === null ? null : timeOf(from, now, false), to === null ? null : timeOf(to, now, true)]
+  const from = readEnd(typed.from, false)
+  const to = readEnd(typed.to, true)
+  const startMs = from === null ? null : timeOf(from, now, false)
+  const endMs = to === null ? null : timeOf(to, now, true)
   const isUnreadable = startMs === null || endMs === null
   const problem = isUnreadable
     ? 'Type a time such as now-6h, 14:30 or 2026-12-31 14:30.'

@@ -32,7 +32,8 @@ export function rangeText({ from, to }: TimeRange, nowMs: number): string {
   if (last !== null) return last[1] === '1' ? `Last ${unitNames[last[2]!]}` : `Last ${last[1]} ${unitNames[last[2]!]}s`
   const named = Object.entries(calendarRanges).find(([, range]) => range.from === from && range.to === to)
   if (named !== undefined) return named[0]
-  const [start, end] = [endText(from), endText(to)]
+  const start = endText(from)
+  const end = endText(to)
   const isShort = Number(to) - Number(from) < 600_000
   /** Leaves out the day if it is `knownDay`, and the seconds of a long range. */
   const brief = (text: string, knownDay: string): string =>

@@ -31,7 +31,8 @@ export function rangeOfLength(length: string, endMs: number | null): TimeRange |
 /** Moves the ends by shares of the range's length. A range that would reach the present ends now, and keeps following the clock. */
 export function movedRange(range: TimeRange, startBy: number, endBy: number, nowMs: number): TimeRange {
   const { startMs, endMs } = resolveRange(range, nowMs)
-  const [fromMs, toMs] = [startMs + startBy * (endMs - startMs), endMs + endBy * (endMs - startMs)]
+  const fromMs = startMs + startBy * (endMs - startMs)
+  const toMs = endMs + endBy * (endMs - startMs)
   const lengthMs = toMs - fromMs
   // The clock advances between a step back and a step forward
   if (toMs < nowMs - lengthMs / 20 || endMs > nowMs) return rangeBetween(fromMs, toMs)
@@ -83,7 +84,8 @@ function writeRange({ from, to }: TimeRange, replace: boolean, prefix: string): 
  */
 export function useTimeRange(otherwise: TimeRange, takesCarried = true, prefix = ''): [TimeRange, (range: TimeRange) => void] {
   const { parameters } = useAddress()
-  const [from, to] = [parameters.get(`${prefix}from`), parameters.get(`${prefix}to`)]
+  const from = parameters.get(`${prefix}from`)
+  const to = parameters.get(`${prefix}to`)
   const own = from === null && to === null ? null : { from: from ?? otherwise.from, to: to ?? otherwise.to }
   const [range, set] = useCarriedRange(own, (next, replace) => writeRange(next, replace, prefix), takesCarried)
   return [range ?? otherwise, set]

@@ -16,7 +16,8 @@ export function durationMs(text: string): number | null {
 
 /** A duration as PromQL expects it: `1m15s`. */
 export function durationOf(ms: number): string {
-  let [rest, text] = [Math.round(ms), '']
+  let rest = Math.round(ms)
+  let text = ''
   for (const unit of ['d', 'h', 'm', 's', 'ms']) {
     const count = Math.floor(rest / unitMs[unit]!)
     if (count > 0) text += `${count}${unit}`
@@ -35,7 +36,8 @@ export function oneUnit(ms: number): string {
 export const inputTime = (ms: number): string => new Date(ms).toISOString().slice(0, 19).replace('T', ' ')
 
 /** Only years of four digits can be shown and typed. */
-const [timeMsMin, timeMsMax] = [Date.UTC(1001, 0), Date.UTC(9999, 0)]
+const timeMsMin = Date.UTC(1001, 0)
+const timeMsMax = Date.UTC(9999, 0)
 
 /** @param isEnd as an end, `now/d` means the end of the day. Null if the text is not a time. */
 export function timeOf(text: string, nowMs: number, isEnd: boolean): number | null {

@@ -76,7 +76,8 @@ const { root: reflection } = protobuf.parse(`syntax = "proto3";
   message Services { repeated Service service = 1; }
   message Service { string name = 1; }
   message Error { int32 error_code = 1; string error_message = 2; }`)
-const [input, output] = [reflection.lookupType('Request'), reflection.lookupType('Response')]
+const input = reflection.lookupType('Request')
+const output = reflection.lookupType('Response')
 
 it.each(['v1', 'v1alpha'])('reflection %s: which services there are, and what their messages look like', async (version) => {
   const call = client.client.makeBidiStreamRequest(`/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`, same, same)
@@ -115,7 +116,8 @@ it.each([
 ])('a stream lasts as long as %s says', async (name, code) => {
   const limited = await startAlertmanager(yaml, {}, '', { rpc: { [name]: 30, streamsMax: 1 } })
   const { ask, client: own } = clientOf(limited)
-  const [first, second] = [ask(watch), ask(watch)]
+  const first = ask(watch)
+  const second = ask(watch)
   expect((await second).slice(1)).toEqual([status.RESOURCE_EXHAUSTED, 'maximum concurrent streams reached'])
   expect((await first).slice(0, 2)).toEqual([[serving], code])
   // its place is free again

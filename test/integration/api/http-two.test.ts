@@ -125,7 +125,8 @@ it('a request must arrive in time; its answer may take as long as the client is 
   const answer = Promise.withResolvers<ApiResponse>()
   server.page.handler = ({ method, raw }) => (raw.resume(), method === 'GET' ? answer.promise : new Promise(() => {}))
   const { made, ask } = server.session()
-  const [whole, half] = [ask(), ask({ ':method': 'POST' }, false)]
+  const whole = ask()
+  const half = ask({ ':method': 'POST' }, false)
   half.stream.write('a')
   const deaf = silentClient(server.url, preface, settings, get)
   await deaf.sent
@@ -158,7 +159,8 @@ it('when the server stops, requests under way are answered and others are not ta
 
 it.each(['1.1', '2'])('runs no handler for a client of HTTP/%s that left during the check of its password', async (version) => {
   await using server = await start()
-  const [arrived, verdict] = [Promise.withResolvers(), Promise.withResolvers()]
+  const arrived = Promise.withResolvers()
+  const verdict = Promise.withResolvers()
   using _ = vi
     .spyOn(WebGuard.prototype, 'check')
     .mockImplementationOnce((_request, response) => (arrived.resolve(response), verdict.promise))

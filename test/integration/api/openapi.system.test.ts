@@ -36,7 +36,8 @@ it('comes as 3.1 unless 3.2 is asked for', async () => {
   ] as const) {
     expect((await served(asked)).openapi).toBe(version)
   }
-  const [old, now] = [await served('3.1'), await served('3.2')]
+  const old = await served('3.1')
+  const now = await served('3.2')
   expect(old.servers).toEqual([{ url: 'http://example.com/prom/api/v1' }])
   expect([old.tags[0]!.summary, now.tags[0]!.summary]).toEqual([undefined, 'Query'])
   expect(Object.keys(now.paths).filter((path) => !(path in old.paths))).toEqual(['/notifications/live'])

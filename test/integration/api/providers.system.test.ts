@@ -152,7 +152,8 @@ describe('bearer JWTs', () => {
 
   it('follows a rotation of keys, and keeps them while the issuer is down', async () => {
     const { provider, bearing, clock, access } = await start()
-    const [first, second] = [provider.keys[0], newKey('second')]
+    const first = provider.keys[0]
+    const second = newKey('second')
     const status = async (key, laterMs = 0) => {
       clock.passedMs += laterMs
       return matched(await bearing(provider.token({ email }, key))).split(' ')[0]

@@ -13,7 +13,8 @@ it('checks requests, redirects, proxies and requests for tokens', async () => {
     response.writeHead(url.endsWith('/moved') ? 307 : 200, { Location: bad }).end(),
   )
   onTestFinished(() => Promise.all([allowed.stop(), forbidden.stop()]))
-  const [good, bad] = [`http://${allowed.address}`, `http://${forbidden.address}`]
+  const good = `http://${allowed.address}`
+  const bad = `http://${forbidden.address}`
   const { http } = confinedPorts({ http: nodeHttp({ environment: {}, userAgent: 'test' }) }, new Destinations([good]))
   const post = (url, options) => {
     const client = http.client({ ...defaultHttpClientOptions, ...options })

@@ -107,7 +107,8 @@ describe('names', () => {
     records: addresses.map((address) => ({ type, address })),
   })
   function lookup(hostsText = ''): HostLookup {
-    const [resolvConf, file] = [join(directory, 'resolv.conf'), join(directory, `hosts${hosts++}`)]
+    const resolvConf = join(directory, 'resolv.conf')
+    const file = join(directory, `hosts${hosts++}`)
     writeFileSync(resolvConf, 'search lan\n')
     writeFileSync(file, hostsText)
     return hostLookup(nodeResolver({ servers: [server.address], resolvConf, timeoutMs: 300 }), file)

@@ -108,7 +108,8 @@ describe('TLS', () => {
 
   it('shows a client certificate, and another one when the files change', async () => {
     const port = await server({ ca: caCertificate, requestCert: true, rejectUnauthorized: false })
-    const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')]
+    const certFile = join(directory, 'cert.pem')
+    const keyFile = join(directory, 'key.pem')
     writeFileSync(certFile, clientCertificate)
     writeFileSync(keyFile, clientKey)
     const own = client({ tls: { ...defaultTlsOptions, ca: caCertificate, certFile, keyFile } })
@@ -235,7 +236,8 @@ describe('proxies', () => {
 describe('credentials', () => {
   it('reads files when they are used', async () => {
     const port = await plain((request, response) => response.end(`${request.headers.authorization} ${request.headers['x-key']}`))
-    const [password, key] = [join(directory, 'password'), join(directory, 'key')]
+    const password = join(directory, 'password')
+    const key = join(directory, 'key')
     const own = client({
       basicAuth: { username: 'u', usernameFile: '', password: '', passwordFile: password },
       httpHeaders: { 'X-Key': { values: [], secrets: [], files: [key] } },

@@ -399,7 +399,8 @@ describe('random answers in random pieces', () => {
     let ended = false
     const url = await serve((socket) => {
       socket.setNoDelay(true)
-      const [mine, end] = [now, ended]
+      const mine = now
+      const end = ended
       let i = 0
       const next = (): void => {
         for (let j = 0; j < 20 && i < mine.length; j++) socket.write(mine[i++]!)

@@ -40,7 +40,8 @@ it.each([
     await expect(get('/broken')).rejects.toMatchObject({ code: 'UNAVAILABLE', message: expect.stringContaining(`${encoding}: `) as string })
     await expect(get('/bomb')).rejects.toMatchObject({ code: 'TOO_LARGE' })
     // Decompression ends when the buffer accepts no more, and when the request is over
-    const [into, cancel] = [new BodyBuffer(), new AbortController()]
+    const into = new BodyBuffer()
+    const cancel = new AbortController()
     into.accepts = (bytes) => bytes < 2 << 20
     await expect(get('/bomb', { bodyBytesMax: 0, into })).rejects.toMatchObject({ code: 'TOO_LARGE' })
     expect(into.length).toBeLessThan(3 << 20)

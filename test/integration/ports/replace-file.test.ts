@@ -6,7 +6,8 @@ import { replaceFile } from '../../../src/ports/disk.ts'
 import { nodeDisk } from '../../../src/ports/node/disk.ts'
 
 it('replaces a file whose path has no directory', () => {
-  const [before, directory] = [process.cwd(), mkdtempSync(join(tmpdir(), 'promhive-replace-'))]
+  const before = process.cwd()
+  const directory = mkdtempSync(join(tmpdir(), 'promhive-replace-'))
   process.chdir(directory)
   onTestFinished(() => (process.chdir(before), rmSync(directory, { recursive: true })))
   replaceFile(nodeDisk(), 'state', Buffer.from('new'))

@@ -122,7 +122,8 @@ it('label lists hold across blocks and ranges, and large lists go through shared
 it.each(['series', 'labelValues'])('merges a long list of %s in slices', async (kind) => {
   const values = Array.from({ length: 5_000 }, (_, i) => `v${(i * 7) % 3_000}`)
   const source = { direct: () => null, series: async () => values.map((value) => ['a', value]), labelTexts: async () => values }
-  let [nowMs, pauses] = [0, 0]
+  let nowMs = 0
+  let pauses = 0
   const backend = seriesBackend(source, { monotonicMs: () => (nowMs += 5), sleep: async () => void pauses++ })
   const wanted = [...new Set(values)].sort()
   expect(await ask(backend, { kind, name: 'a' })).toEqual(kind === 'series' ? wanted.map((a) => ({ a })) : wanted)

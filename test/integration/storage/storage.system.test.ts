@@ -168,7 +168,8 @@ describe('what was refused', () => {
       const values = Float64Array.of(value)
       return storage.appender.append({ length: 1, handles: Uint32Array.of(handle), values, times: null, timeMs })
     }
-    const [a, h] = [name('a'), name('h')]
+    const a = name('a')
+    const h = name('h')
     const histogram = { ...staleHistogram, isFloat: false, count: 1, sum: 1, zeroCount: 1 }
     const first = { length: 1, handles: Uint32Array.of(a), values: Float64Array.of(0.1), times: null, timeMs: base }
     await storage.appender.append({ ...first, histograms: [{ handle: h, timeMs: base, histogram }] })

@@ -43,7 +43,8 @@ export async function startGuarded({ access, nodes: count = 1, workers = 1, conf
     )
   const start = async (i) => {
     const home = homes[i]
-    const [alertmanager, pushgateway] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
+    const alertmanager = `127.0.0.1:${await freePort()}`
+    const pushgateway = `127.0.0.1:${await freePort()}`
     const server = await home.start(
       `--web.access.file=${join(home.path, 'access.yml')}`,
       ...('limits.yml' in files ? [`--storage.limits.file=${join(home.path, 'limits.yml')}`] : []),

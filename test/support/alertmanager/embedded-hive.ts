@@ -36,11 +36,13 @@ receivers: [{name: r, webhook_configs: [{url: 'http://pager/', max_alerts: 1}]}]
 const copy = <T>(message: T): T => decodePeerMessage(encodePeerMessage(message)) as T
 
 const statusAndKey = ({ status, groupKey }): string => `${status} ${groupKey}`
-export const [firing, resolved] = [['firing {}:{}'], ['resolved {}:{}']]
+export const firing = ['firing {}:{}']
+export const resolved = ['resolved {}:{}']
 
 /** @param options `isEmbedded: false` starts `promhive alertmanager` without a cluster instead. `print` describes a webhook's body. */
 export async function hiveOf(count: number, { config = configOf(), isEmbedded = true, flags: moreFlags = [], print = statusAndKey } = {}) {
-  const [clock, random] = [simulatedClock(1_800_000_000_000, promisesOnly()), simulatedRandom(1)]
+  const clock = simulatedClock(1_800_000_000_000, promisesOnly())
+  const random = simulatedRandom(1)
   const network = simulatedNetwork(clock, random)
   /** A page counts when its request arrives, and the response follows after `takesMs`. */
   const pager = { pages: [] as string[], accepts: (_from: string): unknown => true, refusal: 400, takesMs: (_from: string) => 0 }
@@ -105,7 +107,8 @@ export async function hiveOf(count: number, { config = configOf(), isEmbedded = 
     },
     /** Sends an alert as a rule does. By default, the rule has just seen it. */
     send: ({ own, machine }: TestNode, seconds = 240, seenAtMs = machine.clock.nowMs()) => {
-      const [labels, endsAtMs] = [['alertname', 'Down'], machine.clock.nowMs() + seconds * 1000]
+      const labels = ['alertname', 'Down']
+      const endsAtMs = machine.clock.nowMs() + seconds * 1000
       const origin = { rule: 'r', labels, activeAtMs: 1, seenAtMs }
       own!.take([{ labels, annotations: [], startsAtMs: 1, endsAtMs, generatorUrl: '', origin }])
     },

@@ -25,7 +25,8 @@ const args = ['--cluster.listen-address=', '--storage.path=/data', '--web.extern
 
 /** @param entry keys of the integration, in addition to those of `services` */
 export async function serviceRig(name: ServiceName | 'email' | 'webhook', entry: object = {}, options: RigOptions = {}) {
-  const [clock, random] = [simulatedClock(1_800_000_000_000, promisesOnly()), simulatedRandom(1)]
+  const clock = simulatedClock(1_800_000_000_000, promisesOnly())
+  const random = simulatedRandom(1)
   const network = simulatedNetwork(clock, random)
   const [openService, usual] = name === 'email' || name === 'webhook' ? [] : services[name]
   const service = options.service ?? openService?.()

@@ -38,7 +38,9 @@ export async function startCompared(
   { flags: more = [], env = {}, from = '' } = {},
 ) {
   const { path, remove } = temporaryDirectory()
-  const [configFile, data, address] = [join(path, 'prometheus.yml'), join(path, 'data'), `127.0.0.1:${await freePort()}`]
+  const configFile = join(path, 'prometheus.yml')
+  const data = join(path, 'data')
+  const address = `127.0.0.1:${await freePort()}`
   writeFileSync(configFile, JSON.stringify(config))
   if (from !== '') cpSync(from, data, { recursive: true })
   const flags = isVictoria

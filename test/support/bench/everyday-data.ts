@@ -19,7 +19,8 @@ const hourMs = 3_600_000
 const samplesPerHour = 120
 /** What compaction has left after 96 hours. */
 const blockHours = [54, 18, 18, 2, 2]
-const [hours, headHours] = [96, 2]
+const hours = 96
+const headHours = 2
 const shards = 8
 
 /** The newest end at which the blocks are aligned as compaction would align them. */
@@ -118,7 +119,8 @@ export function writeBlocks(directory, jobs, endMs, isPromhive) {
 
 export async function writeHead(server, jobs) {
   const all = allSeries(jobs)
-  const [samplesPerRequest, seriesPerRequest] = [60, 500]
+  const samplesPerRequest = 60
+  const seriesPerRequest = 500
   for (let from = (hours - headHours) * samplesPerHour; from < hours * samplesPerHour; from += samplesPerRequest) {
     const encoded = ({ labels, samples: { times, values } }) => ({
       labels: Object.entries(labelsToObject(labels)),

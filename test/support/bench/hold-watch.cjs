@@ -7,7 +7,8 @@ function cpuMs() {
 }
 
 if (isMainThread) {
-  let [lastMs, longestMs] = [cpuMs(), 0]
+  let lastMs = cpuMs()
+  let longestMs = 0
   // A shorter interval would add noticeably to the CPU time. Several slices fit into it, so the result is an upper bound
   setInterval(() => {
     const nowMs = cpuMs()

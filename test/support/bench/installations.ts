@@ -37,7 +37,8 @@ async function startCluster(series) {
   const pages = []
   const exporter = await stoppedAtEnd(
     Exporter.start(({ url }, response) => {
-      const [i, turn] = [Number(url.slice(1)), Math.floor(performance.now() / intervalMs)]
+      const i = Number(url.slice(1))
+      const turn = Math.floor(performance.now() / intervalMs)
       const text = () => targets[i].lines.map(({ series, value, growth }) => `${series}${value + growth * turn}\n`).join('')
       if (pages[i]?.turn !== turn) pages[i] = { turn, body: gzipSync(text()) }
       response.writeHead(200, { 'Content-Type': 'text/plain; version=0.0.4', 'Content-Encoding': 'gzip' }).end(pages[i].body)

@@ -23,7 +23,8 @@ export interface Minio {
 
 /** Sends a request as the administrator, and returns the body of the response. */
 export async function administer({ endpoint, key, secret }: Minio, method: string, path: string, body = ''): Promise<string> {
-  const [url, service] = [`http://${endpoint}${path}`, path === '/' ? 'sts' : 's3']
+  const url = `http://${endpoint}${path}`
+  const service = path === '/' ? 'sts' : 's3'
   const given = service === 's3' ? { 'X-Amz-Content-Sha256': hexOf(sha256(body)) } : { 'content-type': 'application/x-www-form-urlencoded' }
   const credentials = { accessKey: key, secretKey: secret, sessionToken: '' }
   const headers = signRequest({ method, url, headers: given, body }, { region: 'us-east-1', service }, credentials, Date.now())
@@ -56,8 +57,10 @@ export async function startMinio({ region = '', tls = false } = {}): Promise<Min
     writeFileSync(`${certificates.path}/public.crt`, serverCertificate)
     writeFileSync(`${certificates.path}/private.key`, serverKey)
   }
-  const [port, consolePort] = [await freePort(), await freePort()]
-  const [key, secret] = ['minio-user', 'minio-secret']
+  const port = await freePort()
+  const consolePort = await freePort()
+  const key = 'minio-user'
+  const secret = 'minio-secret'
   const server = new Process(
     program,
     [

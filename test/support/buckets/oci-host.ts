@@ -27,7 +27,8 @@ export function ociHost(bucket: string, keyId: string): HostHandler {
       return json({ uploadId: String(uploads.size) })
     }
     if (key === '') {
-      const [prefix, start] = [query.get('prefix') ?? '', query.get('start') ?? '']
+      const prefix = query.get('prefix') ?? ''
+      const start = query.get('start') ?? ''
       const found = [...objects.keys()].filter((one) => one.startsWith(prefix) && one >= start).sort()
       const page = found.slice(0, pageObjects).map((name) => ({ name, size: objects.get(name)!.length }))
       return json({ objects: page, nextStartWith: found[pageObjects] ?? null })

@@ -104,7 +104,8 @@ export function truth(all: readonly Series[], query: string, range: Range, featu
 /** Describes the steps that only one answer has, and the values that differ by more than a share of the expected one. */
 export function differences(actual: Answer, expected: Answer, tolerance = 1e-12): string[] {
   return [...new Set([...Object.keys(actual), ...Object.keys(expected)])].flatMap((name) => {
-    const [mine, right] = [actual[name] ?? new Map(), expected[name] ?? new Map()]
+    const mine = actual[name] ?? new Map()
+    const right = expected[name] ?? new Map()
     return [...new Set([...mine.keys(), ...right.keys()])]
       .filter((time) => !(Math.abs(mine.get(time) - right.get(time)) <= tolerance * Math.abs(right.get(time))))
       .map((time) => `${name} at minute ${time / 60_000}: ${mine.get(time)} instead of ${right.get(time)}`)
@@ -170,7 +171,8 @@ export class QueryWorld extends HistoryWorld {
     const planned = maySlice ? stoppingIfSparse(whole) : whole
     const budget = new Budget({ samplesMax: request.samplesMax })
     const evaluation = new Evaluation(planned, budget)
-    const [hidden, warnings] = [[], []]
+    const hidden = []
+    const warnings = []
     const signal = new Reservation(memory, 1, priorities.client, () => {})
     for (const indexes of planned.stages) {
       const stage = await queries.stage(indexes.map((i) => evaluation.leaf(i)), request) // prettier-ignore

@@ -81,7 +81,8 @@ export class Scraped {
   /** Runs a verb of `promhive tool bucket`, and returns its output. */
   async runTool(tool, flags) {
     const { bucket, disk } = this.store
-    const [ports, lines] = [{ disk, clock: this.system.world.clock, temporary: '/tmp' }, []]
+    const ports = { disk, clock: this.system.world.clock, temporary: '/tmp' }
+    const lines = []
     expect(await this.run(tool({ bucket, catalog: await this.catalog(), ports }, flags, (line) => lines.push(line)))).toBe(0)
     return lines.join('\n')
   }
@@ -99,7 +100,8 @@ export class Scraped {
   async append(timeMs = this.nowMs) {
     const { storage } = this.node
     if (!this.#handles.has(storage)) this.#handles.set(storage, Uint32Array.from(openSeries(storage, this.names).values()))
-    const [handles, { length }] = [this.#handles.get(storage), this.names]
+    const handles = this.#handles.get(storage)
+    const { length } = this.names
     await this.run(storage.appender.append({ length, handles, values: new Float64Array(length).fill(1), times: null, timeMs }))
     this.written++
     this.times.push(timeMs)

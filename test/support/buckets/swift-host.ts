@@ -49,7 +49,8 @@ export function swiftHost(
     const { searchParams: query } = url
     if (path.split('/')[0] !== container) return { status: 404 }
     if (path === container) {
-      const [prefix, marker] = [query.get('prefix') ?? '', query.get('marker') ?? '']
+      const prefix = query.get('prefix') ?? ''
+      const marker = query.get('marker') ?? ''
       const names = [...objects.keys()]
         .map((key) => key.slice(container.length + 1))
         .filter((name) => name.startsWith(prefix) && name > marker)

@@ -8,7 +8,8 @@ export const panelsOf = (text) => opened(text).panels.filter(({ kind }) => kind 
 
 /** The lines of `after` that differ from the same line of `before`; null if their numbers of lines differ. */
 export function changedLines(before, after) {
-  const [old, now] = [before.split('\n'), after.split('\n')]
+  const old = before.split('\n')
+  const now = after.split('\n')
   return old.length === now.length ? now.filter((line, i) => line !== old[i]) : null
 }
 

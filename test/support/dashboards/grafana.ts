@@ -27,7 +27,8 @@ export function drawnFrames({ one, some }: ReturnType<typeof draws>, format = on
   const refs = one(['A'], ['A', 'B'], ['A', 'B', 'C'])
   const amount = () => one(0, 1, 2, 5, 11, 99, -3, 0.5)
   return refs.flatMap((ref) => {
-    const [disks, name] = [one([{}], [{ disk: 'data' }, { disk: 'Root fs' }]), one({}, { __name__: `used_${ref}` })]
+    const disks = one([{}], [{ disk: 'data' }, { disk: 'Root fs' }])
+    const name = one({}, { __name__: `used_${ref}` })
     const metrics = [...some('a10', 'a2', 'c'), 'b'].flatMap((host) => disks.map((disk) => ({ ...name, ...disk, host })))
     const result = metrics.map((metric) =>
       format === 'table'

@@ -74,7 +74,8 @@ export async function checkPeer(example: Example, promtool: string): Promise<voi
     return (JSON.parse(stdout) as Found).map(({ discoveredLabels }) => labelsText(discoveredLabels)).sort()
   }
   try {
-    const [theirs, ours] = [await ask(promtool), await ask(process.execPath, ...promhive)]
+    const theirs = await ask(promtool)
+    const ours = await ask(process.execPath, ...promhive)
     expect(ours, said.join('\n')).toEqual(theirs)
   } finally {
     for (const server of servers.values()) server.close().closeAllConnections()

@@ -62,7 +62,10 @@ export class MeasuredNodes {
 
   /** For each node, the CPU seconds above idle while the work runs; those of NATS; and those of all nodes by thread. */
   async measure(work: () => Promise<unknown>) {
-    const [before, natsBefore, threadsBefore, startMs] = [this.#cpu(), this.#natsCpu(), this.#threads(), performance.now()]
+    const before = this.#cpu()
+    const natsBefore = this.#natsCpu()
+    const threadsBefore = this.#threads()
+    const startMs = performance.now()
     await work()
     const seconds = (performance.now() - startMs) / 1_000
     const threads = [...this.#threads()].map(([name, used]) => [name, used - (threadsBefore.get(name) ?? 0)])

@@ -94,7 +94,8 @@ export async function numberedWriter({ clock = simulatedClock(1.7e12), nats = co
     },
     /** Notes that the next record announces a series. */
     announce(ref, shard = 0) {
-      const [labels, builder] = [new ByteWriter(100), new WriteBatchBuilder()]
+      const labels = new ByteWriter(100)
+      const builder = new WriteBatchBuilder()
       encodeLabels(['a', String(ref).repeat(200)], labels)
       builder.announce(ref, labels.written())
       announcer.openSeries(shard).note({ sequence: sequence + 1, announced: builder.announced(), released: [] })

@@ -81,7 +81,8 @@ export class KubernetesApi {
     if (refused !== undefined) return refused
     if (this.unknown.has(kind!)) return status(404, 'the server could not find the requested resource')
     const { searchParams } = request.url
-    const [labels, fields] = [searchParams.get('labelSelector') ?? '', searchParams.get('fieldSelector') ?? '']
+    const labels = searchParams.get('labelSelector') ?? ''
+    const fields = searchParams.get('fieldSelector') ?? ''
     const selector = parseSelector(labels)
     const wanted = (object: KubernetesObject): boolean =>
       (namespace === '' || object.metadata.namespace === namespace) &&

@@ -28,7 +28,9 @@ export interface NatsAccounts {
 }
 
 export function natsAccounts(): NatsAccounts {
-  const [operator, account, system] = [nkeys.createOperator(), nkeys.createAccount(), nkeys.createAccount()]
+  const operator = nkeys.createOperator()
+  const account = nkeys.createAccount()
+  const system = nkeys.createAccount()
   const jetstream = { mem_storage: -1, disk_storage: -1, streams: -1, consumer: -1 }
   const limits = { subs: -1, data: -1, payload: -1, imports: -1, exports: -1, wildcards: true, conn: -1, leaf: -1 }
   const accounts = [

@@ -40,7 +40,8 @@ async function shakeHands(socket) {
   const noted = (data) => (transcript.update(data), data)
   const say = (type, body) => write(record.handshake, noted(bytes([type], sized(3, body))))
 
-  const [clientRandom, serverRandom] = [noted((await next()).body).subarray(6, 38), randomBytes(32)]
+  const clientRandom = noted((await next()).body).subarray(6, 38)
+  const serverRandom = randomBytes(32)
   const exchange = createECDH('prime256v1')
   const parameters = bytes([3, 0, 23], sized(1, exchange.generateKeys()))
   say(message.serverHello, bytes(version, serverRandom, [0], [0xc0, 0x2b], [0]))
@@ -51,7 +52,8 @@ async function shakeHands(socket) {
   const shared = exchange.computeSecret(noted((await next()).body).subarray(5))
   const master = prf(shared, 'master secret', bytes(clientRandom, serverRandom), 48)
   const keys = prf(master, 'key expansion', bytes(serverRandom, clientRandom), 40)
-  let [sent, received] = [0, 0]
+  let sent = 0
+  let received = 0
   const send = (type, plain) => {
     const sequence = number(sent++, 8)
     const cipher = createCipheriv('aes-128-gcm', keys.subarray(16, 32), bytes(keys.subarray(36), sequence))

@@ -6,7 +6,8 @@ import { ProtoWriter } from '../../../protocols/remote/protobuf.ts'
 import { compressed, encodeV1, encodeV2 } from '../remote-write.ts'
 
 export const list = (count, item) => Array.from({ length: count }, (_, i) => item(i))
-export const [jsonType, protobufType] = [{ 'content-type': 'application/json' }, { 'content-type': 'application/x-protobuf' }]
+export const jsonType = { 'content-type': 'application/json' }
+export const protobufType = { 'content-type': 'application/x-protobuf' }
 export const form = (path, fields) => ({ path, body: new URLSearchParams(fields) })
 const json = (path, value) => ({ path, headers: jsonType, body: typeof value === 'string' ? value : JSON.stringify(value) })
 const tree = (count, leaf, from = 0) =>

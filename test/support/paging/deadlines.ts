@@ -49,7 +49,8 @@ export class Deadlines {
 
   /** When `needMs` have been counted from `atMs` on. Blind spans do not count, nor does the interval that each of them cuts short. */
   countedBy(atMs: number, needMs: number): number {
-    let [ms, leftMs] = [atMs, needMs]
+    let ms = atMs
+    let leftMs = needMs
     for (const { fromMs, toMs } of this.#blind) {
       if (toMs <= ms) continue
       if (ms + leftMs < fromMs) break

@@ -45,7 +45,9 @@ export function watchResults(site: Site, plan: PagingPlan) {
   const [problems, results]: [Problem[], Result[]] = [[], []]
   const exists = slotTest(site, plan)
   const evaluation = new AsyncLocalStorage<Map<string, Promise<object>[]>>()
-  const [stopped, newestSlotsMs, restores] = [new WeakSet(), new Map<string, number>(), []]
+  const stopped = new WeakSet()
+  const newestSlotsMs = new Map<string, number>()
+  const restores = []
 
   function wrap({ prototype }, method: string, wrapper) {
     const original = prototype[method]
@@ -56,7 +58,8 @@ export function watchResults(site: Site, plan: PagingPlan) {
   }
 
   async function compare(rule, responses, slotMs: number) {
-    const [atMs, series] = [site.nowMs, commonSeries(await Promise.all(responses))]
+    const atMs = site.nowMs
+    const series = commonSeries(await Promise.all(responses))
     if (series === null) return
     const nameOf = (metric) => alertOf({ ...metric, alertname: rule.name })
     results.push({ atMs, rule: rule.query, alerts: series.map(nameOf) })

@@ -84,7 +84,8 @@ export function rulesOf(intervalMs: number, edits: Edits): RuleFiles {
 }
 
 export function modelsOf(intervalMs: number): AlertModel[] {
-  const [roundMs, rangeMs] = [2 * intervalMs, rangeOf(intervalMs)]
+  const roundMs = 2 * intervalMs
+  const rangeMs = rangeOf(intervalMs)
   const chainMs = roundMs + intervalMs + slowOf(intervalMs)
   const direct = { riseMs: [0, roundMs], fallMs: [0, roundMs], forMs: 0, keepFiringForMs: 0, roundMs, rangeMs: 0 }
   const chained = { ...direct, riseMs: [0, chainMs], fallMs: [0, chainMs], roundMs: chainMs, forMs: 2 * intervalMs }

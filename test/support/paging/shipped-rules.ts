@@ -40,7 +40,8 @@ export function shippedRules(seed: number, nowMs: () => number): { groups: objec
   const recordings = recordingsOf(alerts)
   const selectors = [...alerts, ...recordings].flatMap(selectorsIn).filter(({ name }) => /^(?!ALERTS$|up$)\w+$/.test(name))
   const lines = Array.from(new Set(selectors.map(seriesOf)), (series) => {
-    const [periodMs, levels] = [60_000 + rng.below(120_000), [0, 1, oneOf([0, 0.5, 100, 1e9])]]
+    const periodMs = 60_000 + rng.below(120_000)
+    const levels = [0, 1, oneOf([0, 0.5, 100, 1e9])]
     const isCounter = /_(total|count|sum|bucket)\{/.test(series)
     return () => {
       const period = Math.floor(nowMs() / periodMs)

@@ -66,7 +66,8 @@ export function sending(more = {}, { isAgent = false, windowMs = 0 } = {}) {
     /** Logs a sample that was taken and written at `timeMs`, and leaves time to send it. */
     async append(value: number, timeMs = clock.nowMs()) {
       builder.add(0, timeMs, value)
-      const [offset, bytes] = [records.length + 1, builder.encode(timeMs, windowMs)]
+      const offset = records.length + 1
+      const bytes = builder.encode(timeMs, windowMs)
       markClockCheck(bytes)
       records.push({ offset, publisher: 1, sequence: 2 * offset, bytes })
       shard.apply(offset, 1, 2 * offset, bytes, new Float64Array(countsLength), [])

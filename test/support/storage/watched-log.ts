@@ -9,7 +9,8 @@ type Operation = 'writeSynced' | 'sync' | 'syncNames'
 
 export function watchedDisk() {
   const disk = simulatedDisk(seededRng(1))
-  const [open, syncNames] = [disk.open.bind(disk), disk.syncNames.bind(disk)]
+  const open = disk.open.bind(disk)
+  const syncNames = disk.syncNames.bind(disk)
   const held = new Map<Operation, Promise<void>>()
   const openFiles = new Set<DiskFile>()
   /** The size of each read. */

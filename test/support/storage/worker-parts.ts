@@ -27,7 +27,9 @@ export const windowMs = 120_000
 export function startParts(disk = simulatedDisk(seededRng(1)), given = {}) {
   const { ids = [0], shardsTotal = 1, residentBytes = Infinity, exemplarsMax = 10, deletionDependencies = {} } = given
   const clock = simulatedClock(0, promisesOnly())
-  const [sent, logged, requested] = [[], [], []]
+  const sent = []
+  const logged = []
+  const requested = []
   const send = (message) => void sent.push(message)
   const note = (fields, message) => void logged.push({ ...fields, message })
   const log = { ...silentLogger, warn: note, error: note }
@@ -35,7 +37,9 @@ export function startParts(disk = simulatedDisk(seededRng(1)), given = {}) {
   const setup = { dataDirectory, shards: ids, shardsTotal }
   const chunks = new ChunkStore(disk, (id) => `${shardDirectory(dataDirectory, id)}/chunks`, residentBytes, undefined, 128)
   const head = new Head(chunks, { samplesPerChunk: 4, chunkRangeMs: windowMs })
-  const [exemplars, shards, jobs] = [new ExemplarRing(exemplarsMax), new Map(), new WorkerJobs(clock, 0)]
+  const exemplars = new ExemplarRing(exemplarsMax)
+  const shards = new Map()
+  const jobs = new WorkerJobs(clock, 0)
   const manifests = new Manifests({ disk, setup, log, onLosses: () => {} })
   const schedule = new SnapshotSchedule(clock, { tailUs: 1_000, quietMs: 1_000 }, (id) => requested.push(id))
   const blocks = { of: () => [], foreign: () => [], hide: () => {} }
@@ -64,7 +68,8 @@ export function recordOf(given = {}): Uint8Array {
 
 /** Applies a record, or the parts of one, as the next of the shard's log. */
 export function applyNext(shard, record, publisher = 1) {
-  const [counts, refusals] = [new Float64Array(countsLength), []]
+  const counts = new Float64Array(countsLength)
+  const refusals = []
   const sequence = (shard.publishers.get(publisher)?.lastSequence ?? 0) + 1
   const bytes = record instanceof Uint8Array ? record : recordOf(record)
   const isAllStored = shard.apply(shard.applied + 1, publisher, sequence, bytes, counts, refusals)
@@ -76,7 +81,8 @@ export const deletionOf = (name, startMs, endMs, more = {}) => ({ matchers: [equ
 /** The times of a shard's samples in the head, by the name of their series. */
 export function timesOf(shard): Record<string, number[]> {
   const entryOf = (series) => {
-    const [labels, columns] = [new ByteWriter(32), new SampleColumns()]
+    const labels = new ByteWriter(32)
+    const columns = new SampleColumns()
     shard.head.writeLabels(series, labels)
     readSeries(shard.head, series, -Infinity, Infinity, columns)
     return [decodeLabels(labels.written())[1], [...columns.times.subarray(0, columns.length)]]

@@ -9,7 +9,8 @@ export const sliceMs = 40 * intervalMs
 const staleMarker = 0x7ff0000000000002n
 
 function encodedLabels(labels) {
-  const [out, pair] = [new ByteWriter(), new ByteWriter()]
+  const out = new ByteWriter()
+  const pair = new ByteWriter()
   for (let i = 0; i < labels.length; i += 2) {
     pair.length = 0
     pair.u8(0x0a)

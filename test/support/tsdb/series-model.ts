@@ -89,7 +89,8 @@ export function randomSelector(rng: Rng, count: number): Matcher[] {
   return Array.from({ length: 1 + rng.below(3) }, () => {
     const labels = numberedLabels(rng.below(count))
     const at = rng.below(labels.length / 2) * 2
-    const [name, value] = [labels[at]!, labels[at + 1]!]
+    const name = labels[at]!
+    const value = labels[at + 1]!
     const other = labelValue(numberedLabels(rng.below(count)), name)
     if (rng.chance(0.4)) return { name, kind: rng.chance(0.7) ? '=' : '!=', value: rng.chance(0.9) ? value : '' }
     const patterns = [

@@ -54,9 +54,14 @@ const native = (last = {}) => protobuf(histogram(last, buckets))
 const untilReload = (...steps) => [...Array(7 - steps.length).fill(null), ...steps]
 
 const labels = '{"id":"0","instance":"target"}'
-const [m0, total, added] = [`m0${labels}`, `m0_total${labels}`, 'scrape_series_added{"instance":"target"}']
-const [zeros, synthesis] = ['created-timestamp-zero-ingestion', 'st-synthesis']
-const [version2, agent, window] = [{ isVersion3: false }, { isAgent: true }, { windowMinutes: 30 }]
+const m0 = `m0${labels}`
+const total = `m0_total${labels}`
+const added = 'scrape_series_added{"instance":"target"}'
+const zeros = 'created-timestamp-zero-ingestion'
+const synthesis = 'st-synthesis'
+const version2 = { isVersion3: false }
+const agent = { isAgent: true }
+const window = { windowMinutes: 30 }
 const converting = { convert_classic_histograms_to_nhcb: true }
 const refusedInStep2 = {
   options: { track_timestamps_staleness: true },

@@ -44,11 +44,14 @@ const followsHistogram = (c: Context): boolean =>
 /** The value of `push_time_seconds` or `push_failure_time_seconds`, had the texts with negative timestamps not been pushed. */
 function pushTimeWithoutNegatives(c: Context): string | false {
   const group = (path: string): string => `${/instance(?:\/|=")([abc])/.exec(path)?.[1]} ${/L3Zhcg|\/var/.test(path)}`
-  let [statuses, isAffected] = [new Set<string>(), false]
+  let statuses = new Set<string>()
+  let isAffected = false
   for (const [step, { method, path, body }] of c.requests.slice(0, stepOf(c) + 1).entries()) {
     if (group(path) !== group(c.subject)) continue
-    if (method === 'DELETE') [statuses, isAffected] = [new Set(), false]
-    else if (/ -1000$/m.test(String(body))) isAffected = true
+    if (method === 'DELETE') {
+      statuses = new Set()
+      isAffected = false
+    } else if (/ -1000$/m.test(String(body))) isAffected = true
     else statuses.add(c.theirs({ view: 'response', subject: 'status', at: `#${step}` }))
   }
   return isAffected && (statuses.size === 0 ? '' : String(statuses.has(c.subject.startsWith('push_failure') ? '400' : '200')))

@@ -17,7 +17,8 @@ export type Sequence = Readonly<{ name: string; requests: readonly Request[] }>
 export const sequenceLength = 8
 
 function withStaleMarkers(message: Uint8Array): Uint8Array {
-  const [bytes, wanted] = [Buffer.from(message), Buffer.from(Float64Array.of(marker).buffer)]
+  const bytes = Buffer.from(message)
+  const wanted = Buffer.from(Float64Array.of(marker).buffer)
   for (let at = bytes.indexOf(wanted); at >= 0; at = bytes.indexOf(wanted, at)) bytes.writeBigUInt64LE(0x7ff0000000000002n, at)
   return bytes
 }

@@ -68,7 +68,8 @@ class Run {
   }
 
   async observe(): Promise<Observed> {
-    const [targets, deployment] = [this.#targets, this.#deployment]
+    const targets = this.#targets
+    const deployment = this.#deployment
     try {
       const address = await targets.listen()
       // The first scrapes of a process are slow
@@ -204,7 +205,8 @@ class Run {
     const byJob = Map.groupBy(samples, ({ labels }) => labels.job)
     for (const [job, served] of this.#targets.served) {
       const pointsOf = (name: string) => byJob.get(job)?.find(({ labels }) => labels.__name__ === name)?.points ?? []
-      const [ups, durations] = [pointsOf('up'), new Map(pointsOf('scrape_duration_seconds'))]
+      const ups = pointsOf('up')
+      const durations = new Map(pointsOf('scrape_duration_seconds'))
       const first = ups.findIndex(([, value]) => value === '1')
       const hasTimedOut = ([timeMs, value]): boolean => value === '0' && Number(durations.get(timeMs)) * 1000 > 0.9 * this.#intervalMs
       // After a reload, all series end if the successor of a target scrapes late. Promhive keeps its targets

@@ -21,7 +21,8 @@ const upAt = (c: Context, step: number): string => c.theirs({ view: mainView(c),
 
 /** What a step exposes for the series at hand, or for all if that is a report series. */
 function metricsAt({ steps, subject }: Context, step: number) {
-  const [family, id] = [/^m\d/.exec(subject)?.[0] ?? '', /"id":"(\d)"/.exec(subject)?.[1]]
+  const family = /^m\d/.exec(subject)?.[0] ?? ''
+  const id = /"id":"(\d)"/.exec(subject)?.[1]
   return (steps[step]?.families ?? [])
     .flatMap(({ name, type, metrics }) => metrics.map((metric) => ({ ...metric, type, series: name.slice(0, 2) + metric.labels.id })))
     .filter(({ series, labels }) => series.startsWith(family) && (id ?? labels.id) === labels.id)

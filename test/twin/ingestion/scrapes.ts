@@ -138,7 +138,8 @@ export class ScrapeModel {
     const seen = new Map<string, Entry>()
     const read = { zeros: [] as Sample[], samples: [] as Sample[], live: new Set<Entry>() }
     const limit = options.sample_limit ?? Infinity
-    let [taken, hasFailed] = [0, step.fault === 'broken']
+    let taken = 0
+    let hasFailed = step.fault === 'broken'
     let described = metadataOf(step)
     const starts = new Map<Entry, number | undefined>()
     for (const line of this.#readable(step, options)) {

@@ -43,7 +43,8 @@ function remotePoints({ labels, samples, histograms: [histogram] = [], startTime
   const { timeMs, sum, schema, customValues = '', positiveSpans, positiveDeltas } = histogram
   let level = 0
   const counts = histogram.positiveCounts ?? positiveDeltas.map((delta) => (level += delta))
-  const [count, zeroCount] = [histogram.countInt ?? histogram.countFloat, histogram.zeroCountInt ?? histogram.zeroCountFloat]
+  const count = histogram.countInt ?? histogram.countFloat
+  const zeroCount = histogram.zeroCountInt ?? histogram.zeroCountFloat
   const buckets = counts.map((one, i) => `${positiveSpans[0][0] + i}:${one}`)
   // Schema 9 is reduced to 8
   const value = schema > 8 ? someValue : `{${count};${sum};${schema};${zeroCount};0.0;${customValues};${buckets};}`

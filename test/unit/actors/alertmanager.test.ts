@@ -34,7 +34,8 @@ const durable = () => ({ save: vi.fn(async () => {}), sweepUntilMs: () => 0, onS
 
 /** Receivers take `rig.callMs` to send and to close, and then note that in `rig.calls`. */
 function start(options = {}, deps = {}) {
-  const [clock, metrics] = [simulatedClock(startMs), new MetricsRegistry()]
+  const clock = simulatedClock(startMs)
+  const metrics = new MetricsRegistry()
   const rig = { clock, calls: [], lines: [], callMs: 0, label: '', metrics: () => metricValues(metrics, 'alertmanager_') }
   const call = (text) => clock.sleep(rig.callMs).then(() => (rig.calls.push(text), { kind: 'sent' }))
   const receiverOf = (name) => ({
@@ -96,7 +97,8 @@ it.each(['post', 'postInSlices'])('%s stores valid alerts, and names or logs the
 })
 
 it.each(['post', 'postInSlices'])('%s saves only new versions, and records only new alerts as events', async (method) => {
-  const [durability, events] = [durable(), { apply: vi.fn(), record: vi.fn() }]
+  const durability = durable()
+  const events = { apply: vi.fn(), record: vi.fn() }
   const { manager } = start({}, { durability, events })
   const origin = { rule: 'r', seenAtMs: startMs }
   manager.post([posted('first of its group')])
@@ -129,7 +131,8 @@ it.each([
   [{}, ended, 1],
   [{}, {}, 1],
 ])("routes another node's version unless both are resolved: %#", async (before, next, routed) => {
-  const [own, other] = [start({ alertsPerNameMax: 1 }), start()]
+  const own = start({ alertsPerNameMax: 1 })
+  const other = start()
   own.manager.post([posted('A', before), posted('B')])
   other.manager.post([posted('A', next), posted('B', { team: 'b' })])
   expect(own.manager.replace(other.manager.retained())).toEqual([other.stored('A')])

@@ -82,7 +82,8 @@ it.each([
 
 it('fetches the state of the others after a stall', async () => {
   const world = memoryHive(2)
-  const [first, second] = [start(world, 0), start(world, 1)]
+  const first = start(world, 0)
+  const second = start(world, 1)
   expect(await first.waitMs()).toBe(1_000)
   second.alerts.numbers.add(7)
   suspend(world.clock, 5_000)

@@ -5,7 +5,8 @@ import { paging, peer, route } from '../../support/alertmanager/paging.ts'
 
 const tree = (...matchers: string[]) =>
   route({ receiver: 'team', groupBy: ['alertname'], routes: matchers.map((one) => route({ matchers: one })) })
-const [own, other] = ['alertname="Down"', 'alertname="Other"']
+const own = 'alertname="Down"'
+const other = 'alertname="Other"'
 
 it.each([
   ['the routes stay', [tree(own)]],

@@ -155,7 +155,8 @@ describe('targets and pools', () => {
     targets: addresses.map((address) => ['__address__', address]),
     labels: [],
   })
-  const [a, b] = ['http://a:1/metrics', 'http://b:1/metrics']
+  const a = 'http://a:1/metrics'
+  const b = 'http://b:1/metrics'
 
   it('a target whose scrape throws starts again with nothing, ever more seldom; its neighbour is scraped at every slot', async () => {
     const { clock, metrics, failures, broken, manager, health, count } = rig()
@@ -211,7 +212,8 @@ describe('targets and pools', () => {
     expect(manager.activeTargets().map(({ scrapeUrl }) => scrapeUrl)).toEqual([b])
     expect((await restarts(metrics))['scrape-pool']).toBe(failures.length)
     await manager.stop()
-    const [stoppedA, stoppedB] = [count(a), count(b)]
+    const stoppedA = count(a)
+    const stoppedB = count(b)
     await clock.advance(5 * intervalMs)
     expect([count(a), count(b)]).toEqual([stoppedA, stoppedB])
   })

@@ -2,7 +2,8 @@
 import { describe, expect, it } from 'vitest'
 import { configOf, firing, hiveOf, resolved } from '../../support/alertmanager/embedded-hive.ts'
 
-const [minuteMs, dayMs] = [60_000, 86_400_000]
+const minuteMs = 60_000
+const dayMs = 86_400_000
 const steps = [-400 * dayMs, -10 * minuteMs, 10 * minuteMs, 400 * dayMs]
 const config = configOf('', 'group_interval: 10s, repeat_interval: 30m')
 

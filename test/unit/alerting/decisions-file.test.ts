@@ -62,7 +62,10 @@ it('an inhibition that returns after another one is a new decision', () => {
 })
 
 it('saves each alert once at every interval, also after a failure, until it is closed', async () => {
-  const [disk, clock, decisions, warnings] = [simulatedDisk(seededRng(1)), new VirtualClock(), new Decisions(), []]
+  const disk = simulatedDisk(seededRng(1))
+  const clock = new VirtualClock()
+  const decisions = new Decisions()
+  const warnings = []
   const file = new DecisionsFile({ disk, path: '/f', clock, logger: { warn: (fields) => warnings.push(fields) }, everyMs: 10 }, decisions)
   for (const group of ['g', 'h']) decisions.note(group, 'sent', 1, [down('a')])
   for (disk.failing of [() => 'broken', null]) await clock.advance(10)

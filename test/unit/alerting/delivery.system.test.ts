@@ -72,7 +72,8 @@ describe('the plain form', () => {
   it('is tested for every service', () => expect(new Set(refused.map(([name]) => name))).toEqual(new Set(names)))
 
   it.each(refused)('%s gets it once, in the place of a refused message (row %#)', async (name, entry, annotations = {}, scripted = []) => {
-    const [usual, rig] = [await serviceRig(name), await serviceRig(name, entry)]
+    const usual = await serviceRig(name)
+    const rig = await serviceRig(name, entry)
     rig.next.push(...scripted)
     await usual.fire(web1)
     await rig.fire(web1, annotations, 200)

@@ -50,7 +50,8 @@ function open(disk = simulatedDisk(seededRng(1))) {
 
 it('acknowledges a posted alert only after its sync', async () => {
   const disk = simulatedDisk(seededRng(1))
-  const [openFile, slowDisk] = [disk.open.bind(disk), Promise.withResolvers()]
+  const openFile = disk.open.bind(disk)
+  const slowDisk = Promise.withResolvers()
   disk.open = (...args) => {
     const file = openFile(...args)
     return { ...file, writeSynced: (...write) => slowDisk.promise.then(() => file.writeSynced(...write)) }
@@ -135,7 +136,8 @@ it.each([
 ])('the version of %s', (_, before, update, version) => expect(nextVersion(before, update)?.version).toBe(version))
 
 it('an expiry replaces the same version, and is remembered until the time of that version', () => {
-  const [firing, expired] = [alertOf(70, 90), alertOf(50, 50, { version: 70 })]
+  const firing = alertOf(70, 90)
+  const expired = alertOf(50, 50, { version: 70 })
   expect([isNewer(expired, firing), isNewer(firing, expired), isNewer(firing, firing)]).toEqual([true, false, false])
   expect([maySweep(expired, 69), maySweep(expired, 70), maySweep(firing, 70)]).toEqual([false, true, false])
 })

@@ -59,7 +59,8 @@ it('tells the life of an alert, as protobuf writes JSON', async () => {
   expect(rest).toEqual({ '@timestamp': '1970-01-12T13:47:10Z', instance: 'am-1' })
   const fingerprint = expect.stringMatching(/^\d{15,20}$/) as string
   const labels = { alertname: 'Down', host: 'a' }
-  const [startsAt, endsAt] = ['1970-01-12T13:46:40Z', '1970-01-12T14:46:40Z']
+  const startsAt = '1970-01-12T13:46:40Z'
+  const endsAt = '1970-01-12T14:46:40Z'
   expect(data.notification).toEqual({
     alerts: [{ fingerprint, details: { fingerprint, name: 'Down', labels, startsAt, endsAt } }],
     firingAlerts: [{ fingerprint }],

@@ -155,7 +155,8 @@ it('repairs a missed push, and does not exchange unchanged alerts for ever', asy
 
 it('keeps the latest time at which a rule has seen an alert', async () => {
   const { nodes, pagesWithin } = await hiveOf(2)
-  const [labels, nowMs] = [['alertname', 'Down'], nodes[0].machine.clock.nowMs()]
+  const labels = ['alertname', 'Down']
+  const nowMs = nodes[0].machine.clock.nowMs()
   for (const [i, seenAtMs] of [nowMs, nowMs - 60_000].entries()) {
     const origin = { rule: 'r', labels, activeAtMs: 1, seenAtMs }
     nodes[i].own.take([{ labels, annotations: [], startsAtMs: 1, endsAtMs: nowMs + 60_000 + i, generatorUrl: '', origin }])

@@ -81,7 +81,8 @@ it.each([false, true])('counts alerts, each once in its highest state; with opti
 })
 
 it('shows the latest problem of a state file, until it is over', async () => {
-  const [registry, shown] = [new MetricsRegistry(), ['another notice']]
+  const registry = new MetricsRegistry()
+  const shown = ['another notice']
   const report = storageProblems(registry, { add: (text) => shown.push(text), remove: (text) => shown.splice(shown.indexOf(text), 1) })(
     'silences',
   )

@@ -29,8 +29,10 @@ it('knows the last notification until it is over, and a little longer', async ()
 })
 
 it('the newest entry wins on every peer, also where a clock is ahead', async () => {
-  const [clock, ahead] = [simulatedClock(1e12), simulatedClock(1e12 + 60_000)]
-  const [here, there] = [openNotifications(clock), openNotifications(ahead)]
+  const clock = simulatedClock(1e12)
+  const ahead = simulatedClock(1e12 + 60_000)
+  const here = openNotifications(clock)
+  const there = openNotifications(ahead)
   await there.record(notification('g', [1n]), hourMs)
   here.merge(there.encode(), false)
   await here.record(notification('g', [2n]), hourMs) // sent later, by a clock that is behind
@@ -93,7 +95,8 @@ it('keeps the entries behind a length that points past the end, also after a lat
 it('an entry of a clock that was a year ahead does not hold back later notifications', async () => {
   const yearMs = 365 * 24 * hourMs
   const clock = simulatedClock(1e12 + yearMs)
-  const [here, there] = [openNotifications(clock), openNotifications(clock)]
+  const here = openNotifications(clock)
+  const there = openNotifications(clock)
   await here.record(notification('g', [1n]), hourMs)
   const future = here.encode()
   there.merge(future, false)

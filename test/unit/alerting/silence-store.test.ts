@@ -26,7 +26,9 @@ function versionOf({ updated = 0, end = 1, ...fields } = {}) {
 }
 
 function start(options = {}) {
-  const [clock, registry, lines] = [simulatedClock(at(0)), new MetricsRegistry(), []]
+  const clock = simulatedClock(at(0))
+  const registry = new MetricsRegistry()
+  const lines = []
   const store = openSilences(clock, {
     metrics: registry,
     logger: loggerInto(lines),
@@ -59,7 +61,8 @@ it.each([
   [['a="1"', 'b="2"', 'a="9"'], true, 2],
   [[''], false, 0],
 ])('the index for %j matches a=1, b=2: %s, after %i tests for each silence', (sets, matches, tests) => {
-  const [index, tested] = [new SilenceIndex(), vi.fn()]
+  const index = new SilenceIndex()
+  const tested = vi.fn()
   const found = () => [...index.matching(['a', '1', 'b', '2'], tested)].sort()
   for (const name of ['x', 'y', 'z', 'x']) index.put({ id: name, matcherSets: sets.map(matchersOf) })
   index.remove('y')

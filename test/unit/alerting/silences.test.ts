@@ -140,7 +140,8 @@ it('of two versions the newer wins on every peer, in any order', async () => {
 
 it('a peer that was away for long does not bring an ended silence back', async () => {
   const clock = simulatedClock(startMs)
-  const [here, away] = [openSilences(clock, { seed: 1 }), openSilences(clock, { seed: 2 })]
+  const here = openSilences(clock, { seed: 1 })
+  const away = openSilences(clock, { seed: 2 })
   const id = await here.set(draft(clock, { endsAtMs: startMs + 5000 * hourMs }))
   away.merge(here.encode(), false)
   await here.expire(id)

@@ -32,7 +32,8 @@ it.each(Object.keys(faults).flatMap((fault) => [[fault, 'before'], [fault, 'afte
     let broadcasts = 0
     silences.broadcast = () => broadcasts++
 
-    const [added, ended] = [await silences.set(draft(clock)), await silences.set(draft(clock))]
+    const added = await silences.set(draft(clock))
+    const ended = await silences.set(draft(clock))
     await silences.expire(ended)
     await clock.advance(60_000)
     const isOldKnown = !(fault === 'unreadable' && when === 'before')
@@ -87,7 +88,8 @@ it.each([
   ['notifications', openNotifications, (state) => state.record(notification('a'), hourMs)],
 ])('%s keep no view of the buffer that they were read from', async (_, open, add) => {
   const clock = simulatedClock(1e12)
-  const [here, there] = [open(clock), open(clock)]
+  const here = open(clock)
+  const there = open(clock)
   await add(there, clock)
   const received = Buffer.from(there.encode())
   here.merge(received, false)

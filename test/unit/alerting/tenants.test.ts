@@ -31,9 +31,13 @@ const inhibiting = (...source) => ({
 })
 
 async function open({ file = receiving({}), flags = [], separatesGroups = true } = {}) {
-  const [clock, random] = [simulatedClock(1_800_000_000_000), simulatedRandom(1)]
-  const [network, disk] = [simulatedNetwork(clock, random), simulatedDisk(random)]
-  const [requests, mails, shown] = [[], [], new Map()]
+  const clock = simulatedClock(1_800_000_000_000)
+  const random = simulatedRandom(1)
+  const network = simulatedNetwork(clock, random)
+  const disk = simulatedDisk(random)
+  const requests = []
+  const mails = []
+  const shown = new Map()
   for (const host of ['hooks.test', 'internal.test']) {
     network.serve(host, ({ url, headers, body }) => {
       requests.push({ to: url.host + url.pathname, headers, ...JSON.parse(Buffer.from(body)) })

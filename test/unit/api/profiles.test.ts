@@ -54,7 +54,8 @@ function read(bytes: Uint8Array): Readonly<{ samples: string[]; types: string[];
   }
 }
 
-const [a, b] = [{ name: 'a', file: '/x.ts', line: 3 }, { name: 'b', file: '/x.ts', line: 300 }] // prettier-ignore
+const a = { name: 'a', file: '/x.ts', line: 3 }
+const b = { name: 'b', file: '/x.ts', line: 300 }
 const small: PprofProfile = {
   sampleTypes: [{ type: 'samples', unit: 'count' }, { type: 'cpu', unit: 'nanoseconds' }],
   defaultType: 'cpu', periodType: { type: 'cpu', unit: 'nanoseconds' }, period: 2e6,

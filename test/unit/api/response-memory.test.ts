@@ -25,7 +25,9 @@ function world(bytesMax: number) {
 
 it('where there is no room the slowest reader makes it, unless all have just begun', () => {
   const hold = world(100 * mib)
-  const [quick, slow, slower] = [hold(30 * mib), hold(30 * mib), hold(30 * mib)]
+  const quick = hold(30 * mib)
+  const slow = hold(30 * mib)
+  const slower = hold(30 * mib)
   expect(hold(30 * mib).progress).toBeNull()
   nowMs += 6_000
   quick.progress!.takenBytes = 25 * mib

@@ -14,7 +14,9 @@ const directory = temporaryDirectory()
 afterAll(() => directory.remove())
 const file = (name: string, text: string): string => (writeFileSync(join(directory.path, name), text), join(directory.path, name))
 const withUsers = `basic_auth_users: { alice: ${bcrypt.hashSync('secret', 4)} }`
-const [users, otherUsers, open] = [file('users.yml', withUsers), file('other.yml', withUsers), file('open.yml', '{}')]
+const users = file('users.yml', withUsers)
+const otherUsers = file('other.yml', withUsers)
+const open = file('open.yml', '{}')
 const both = ['--alertmanager.config.file=am.yml', '--pushgateway.web.listen-address=:9091']
 
 /** Returns a function that checks, and returns the programs with a warning. */

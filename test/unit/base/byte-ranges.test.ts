@@ -7,7 +7,8 @@ const bytes = Uint8Array.from({ length: 24 }, (_, i) => 250 - i * 7).subarray(3)
 
 it('finds the first and the last difference', () => {
   for (let at = 0; at < bytes.length; at++) {
-    const [x, y] = [viewOf(bytes), viewOf(Uint8Array.of(0, ...bytes.with(at, 1)))]
+    const x = viewOf(bytes)
+    const y = viewOf(Uint8Array.of(0, ...bytes.with(at, 1)))
     for (let most = 0; most <= bytes.length; most++) {
       expect(commonPrefix(x, 0, y, 1, most)).toBe(Math.min(at, most))
       expect(commonSuffix(x, bytes.length, y, bytes.length + 1, most)).toBe(Math.min(bytes.length - 1 - at, most))

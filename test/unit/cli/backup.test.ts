@@ -13,7 +13,8 @@ const durableIn = (disk, directory) => listed.map(({ path }) => Buffer.from(afte
 /** Two nodes list this state, and send it two bytes at a time. */
 function setUp(state = listed) {
   const disk = simulatedDisk(seededRng(1))
-  const [requests, reported] = [[], []]
+  const requests = []
+  const reported = []
   const client = {
     async request(_method, path) {
       await new Promise(setImmediate)

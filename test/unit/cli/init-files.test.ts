@@ -19,7 +19,8 @@ it.each([
   ['slack', ['title', 'fallback', 'text'], '&lt;!channel&gt; &amp; [a](http://b)'],
   ['msteamsv2', ['title'], '<!channel> & [a] (http://b)'],
 ])('%s shows the markup of a label as text, also within a summary', (name, keys, expected) => {
-  const [url, value] = ['http://127.0.0.1:1/', '<!channel> & [a](http://b)']
+  const url = 'http://127.0.0.1:1/'
+  const value = '<!channel> & [a](http://b)'
   const { config } = parseAlertmanagerConfig(alertmanagerFile(destinationsOf({ slack: url, teams: url })), 'alertmanager.yml')
   const { templates } = openTemplates([], simulatedClock(0))
   const sample = sampleNotification(0)

@@ -6,7 +6,8 @@ import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks
 import { writeBlock } from '../../support/tsdb/blocks.ts'
 
 function start() {
-  const [disk, progress] = [simulatedDisk(seededRng(1)), vi.fn()]
+  const disk = simulatedDisk(seededRng(1))
+  const progress = vi.fn()
   const { ulid } = writeBlock(disk, '/backup', [{ labels: { a: '1' }, samples: [[5, 1]] }])
   return { disk, ulid, progress, restore: (to = '/data') => restoreBackup('/backup', to, { disk, progress, nowMs: 1e9 }) }
 }
@@ -27,7 +28,8 @@ it.each([
 
 it('copies files durably and in pieces, and reports its progress', async () => {
   const { disk, progress, restore } = start()
-  const [bytes, openFiles] = [Buffer.alloc(2 ** 22 + 3, 'abcdefg'), watchOpenFiles(disk)]
+  const bytes = Buffer.alloc(2 ** 22 + 3, 'abcdefg')
+  const openFiles = watchOpenFiles(disk)
   disk.makeDirectory('/backup/alertmanager')
   disk.write('/backup/alertmanager/alerts', bytes)
   await expect(restore('/backup/data')).rejects.toThrow('must be outside')

@@ -31,7 +31,8 @@ it('shows the hive, and takes orders by name', async () => {
     await clock.advance(3000)
     return opening
   }
-  const [a, b] = [await join('a'), await join('b')]
+  const a = await join('a')
+  const b = await join('b')
   // There is no storage that could report foreign blocks
   a.holdDrainsBy(() => false)
   const backend = clusterBackend('h', a, async () => [])

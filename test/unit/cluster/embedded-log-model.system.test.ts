@@ -26,7 +26,8 @@ it.each(['none', 'snappy', 'zstd'] as const)('returns all records that were not 
   let sequence = 0
   for (const { count, sizes } of batches.slice(0, compression === 'none' ? 5 : 4).toSorted(() => rng.next() - 0.5)) {
     const appends = Array.from({ length: count }, async () => {
-      const [shard, from] = [rng.below(3), rng.below(10_000)]
+      const shard = rng.below(3)
+      const from = rng.below(10_000)
       const record = noise.subarray(from, from + pick(rng, sizes))
       const offset = model[shard]!.push(`${++sequence} ${record.length} ${crc32(record)}`)
       const outcome = await log.append(shard, record, { publisher: 1, sequence })

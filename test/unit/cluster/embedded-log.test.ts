@@ -222,7 +222,8 @@ describe('a follower', () => {
   it('gets stored records only while it has room, and new ones after them', async () => {
     const { wait, step } = stepper()
     const { log } = await filledLog(5)
-    const [behind, level] = [follow(log, 3, { room: wait }), follow(log, 6, { room: wait })]
+    const behind = follow(log, 3, { room: wait })
+    const level = follow(log, 6, { room: wait })
     await append(log, 6)
     expect([behind.seen, level.seen]).toEqual([[], []])
     await step()
@@ -273,7 +274,8 @@ describe('a follower', () => {
 
   it('whose handler throws is ended with an uncaught error, and the others continue', async ({ onTestFinished }) => {
     const { log } = await filledLog(0)
-    const [broken, other] = [follow(log, 1, { onRecord: () => expect.unreachable('a bug') }), follow(log, 1)]
+    const broken = follow(log, 1, { onRecord: () => expect.unreachable('a bug') })
+    const other = follow(log, 1)
     const microtasks = vi.spyOn(globalThis, 'queueMicrotask').mockImplementation(() => {})
     onTestFinished(() => microtasks.mockRestore())
     expect(await Promise.all([append(log, 1), append(log, 2)])).toMatchObject([{ kind: 'ok' }, { kind: 'ok' }])

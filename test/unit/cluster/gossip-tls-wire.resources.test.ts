@@ -16,10 +16,8 @@ it('releases connections that have ended, and connects again for the next packet
   const at = { host: 'self', port: 9094 }
   let connects = 0
   const sockets = { listen: async () => ({ address: at, close: async () => {} }), connect: async () => (connects++, new EndedStream()) }
-  const [options, events] = [
-    { tls: {} as never, tcpTimeoutMs: 1000 },
-    { packet() {}, stream() {} },
-  ]
+  const options = { tls: {} as never, tcpTimeoutMs: 1000 }
+  const events = { packet() {}, stream() {} }
   const wire = await openTlsWire(sockets as never, at, options, events, silentLogger, new MetricsRegistry())
   for (let round = 0; round < 2; round++) {
     for (let i = 0; i < 50; i++) wire.send(Uint8Array.of(1), { host: `peer-${i}`, port: 9094 })

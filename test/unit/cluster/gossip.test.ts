@@ -122,7 +122,8 @@ it('names of peers are looked up anew at every attempt', async () => {
 
 it('the address of a peer that is gone may be somebody else’s: two clusters stay apart', async () => {
   const world = new GossipWorld()
-  const [a, b] = [await world.start(hosts[0], [hosts[1]]), await world.start(hosts[1], [])]
+  const a = await world.start(hosts[0], [hosts[1]])
+  const b = await world.start(hosts[1], [])
   await world.clock.advance(1000)
   expect(world.seen(b)).toEqual([`${hosts[0]} ${hosts[1]}`])
   world.wire.crash(a.host)
@@ -134,11 +135,9 @@ it('the address of a peer that is gone may be somebody else’s: two clusters st
 
 it('peers with another label are not heard', async () => {
   const world = new GossipWorld()
-  const [blue, green, none] = [
-    await world.start(hosts[0], hosts, { label: 'blue' }),
-    await world.start(hosts[1], hosts, { label: 'green' }),
-    await world.start(hosts[2], hosts),
-  ]
+  const blue = await world.start(hosts[0], hosts, { label: 'blue' })
+  const green = await world.start(hosts[1], hosts, { label: 'green' })
+  const none = await world.start(hosts[2], hosts)
   const friend = await world.start('10.0.0.4', hosts, { label: 'blue' })
   await world.clock.advance(30_000)
   expect(world.seen(blue, green, none, friend)).toEqual([`${hosts[0]} 10.0.0.4`, hosts[1], hosts[2], `${hosts[0]} 10.0.0.4`])

@@ -19,7 +19,8 @@ const inRecord = (at) => (sequence) => (disk) => {
   const segment = Math.ceil(sequence / 4)
   flip(segment, Buffer.from(disk.read(segmentPath(segment))).indexOf(bodyOf(sequence)) + at)(disk)
 }
-const [head, body] = [inRecord(-30), inRecord(0)]
+const head = inRecord(-30)
+const body = inRecord(0)
 const tableHead = (segment) => flip(segment, 24)
 /** Changes the first offset of the shard. */
 const tableBody = (segment) => flip(segment, 24 + 64 + 17)
@@ -133,7 +134,8 @@ it('begins anew if its only segment is incomplete, and ignores other files', asy
 
 it('changes nothing if the files are intact, and reports its progress', async () => {
   const disk = await written()
-  const [{ operations }, progress] = [disk, []]
+  const { operations } = disk
+  const progress = []
   await openSmallLog(disk, { onProgress: (step) => progress.push(step) })
   expect(progress).toEqual([1, 2, 3].map((currentSegment) => ({ firstSegment: 1, lastSegment: 3, currentSegment })))
   expect(disk.operations).toBe(operations)

@@ -55,7 +55,8 @@ it('says how to write a comma in a password', () => {
 })
 
 it('names of hives do not meet', () => {
-  const [a, ab] = [hiveNames('a'), hiveNames('a-log-1')]
+  const a = hiveNames('a')
+  const ab = hiveNames('a-log-1')
   expect(a.shardOf(a.logStream(7))).toBe(7)
   expect(a.shardOf(ab.logStream(7))).toBeNull()
   expect(a.shardOf(a.tableStream)).toBeNull()

@@ -61,7 +61,8 @@ it('reads addresses and subnets', () => {
 })
 
 it('reads the line that `promhive tool token` prints', () => {
-  const [out, err] = [[], []]
+  const out = []
+  const err = []
   makeToken('null', { print: (line) => out.push(line), printError: (line) => err.push(line) })
   const { config } = parseAccessConfig(`grants: []\ntokens:\n${err.at(-1)}`, 'a.yml')
   expect([...config.tokens]).toEqual([[hash('sha256', out.join()), 'null']])

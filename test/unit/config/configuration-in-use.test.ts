@@ -72,7 +72,8 @@ it('refuses to reload when the server ends, also where it was asked before', asy
 
 it('adds what Kubernetes has to the configuration of the files', async () => {
   const { inUse, clock, done } = configuration()
-  let [jobs, onChange] = [0, null]
+  let jobs = 0
+  let onChange = null
   inUse.followMonitors((_, changed) => {
     onChange = changed
     return { status: () => ({ jobs }), stop: () => (jobs = -1), inherit: () => {}, addTo: ({ name }) => files(`${name}+${jobs}`) }

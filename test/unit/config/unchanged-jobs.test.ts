@@ -19,11 +19,9 @@ function reload(before, after) {
   return kept?.map(({ options }) => options.jobName).join('') ?? 'invalid'
 }
 
-const [a, b, c] = [
-  '  - job_name: a\n    static_configs:\n    - targets: [x,\ny]\n',
-  '  - job_name: b\n    metrics_path: "/m\n  - n"\n',
-  '  - job_name: c\n    basic_auth:\n      password: |+\n        # p\n',
-]
+const a = '  - job_name: a\n    static_configs:\n    - targets: [x,\ny]\n'
+const b = '  - job_name: b\n    metrics_path: "/m\n  - n"\n'
+const c = '  - job_name: c\n    basic_auth:\n      password: |+\n        # p\n'
 const jobs = (...items) => `scrape_configs:\n${items.join('')}`
 const all = jobs(a, b, c)
 
@@ -55,7 +53,8 @@ it('takes over included jobs, unless they have moved to another file', () => {
 it('reads many jobs in steps, and needs few for an added one', () => {
   const stepsOf = (count, before) => [...loadConfigSteps('p.yml', optionsOf({ 'p.yml': manyJobs(count) }), before)].length
   const { knownJobs } = loadConfig('p.yml', optionsOf({ 'p.yml': manyJobs(100) })).config
-  const [first, again] = [stepsOf(101), stepsOf(101, knownJobs)]
+  const first = stepsOf(101)
+  const again = stepsOf(101, knownJobs)
   // Each job takes two steps even if it is known, and has about 500 lexemes
   expect(again).toBeLessThan(2 * 101 + 20)
   expect(first - again).toBeGreaterThan(50)

@@ -109,7 +109,8 @@ describe.each(
   })
 
   it('makes heat maps of buckets, whose bounds have the unit', () => {
-    const [heat, buckets] = [{ kind: 'panel', type: 'heatmap' }, { kind: 'query', index: 0, expr: 'rate(took_seconds_bucket[1m])' }] // prettier-ignore
+    const heat = { kind: 'panel', type: 'heatmap' }
+    const buckets = { kind: 'query', index: 0, expr: 'rate(took_seconds_bucket[1m])' }
     const expected = { kind: 'heat', options: { countsItself: false, yUnit: 's' }, queries: [{ format: 'heatmap' }] }
     expect(first(heat, buckets)).toMatchObject(expected)
     expect(first(buckets, { kind: 'panel', unit: 'reqps' }, heat)).toMatchObject(expected)

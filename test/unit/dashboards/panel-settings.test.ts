@@ -32,10 +32,8 @@ it('writes a whole legend, and keeps its mode and its other options while it is 
 it('gives a series a colour in an override, which wins over patterns', () => {
   const colored = (overrides, ...colors) =>
     after({ fieldConfig: { overrides } }, ...colors.map((color) => ({ kind: 'seriesColor', name: 'a', color }))).fieldConfig.overrides
-  const [own, pattern] = [
-    byName('a', { unit: 's' }),
-    { ...byName('', { color: fixed('blue') }), matcher: { id: 'byRegexp', options: '.*' } },
-  ]
+  const own = byName('a', { unit: 's' })
+  const pattern = { ...byName('', { color: fixed('blue') }), matcher: { id: 'byRegexp', options: '.*' } }
   expect(colored([], 'red', 'green')).toEqual([byName('a', { color: fixed('green') })])
   expect(colored([], 'red', '')).toEqual([])
   expect(colored([own], 'red')).toEqual([byName('a', { unit: 's', color: fixed('red') })])

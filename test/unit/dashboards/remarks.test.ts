@@ -119,7 +119,8 @@ it('an export has its constants and library panels, which can be edited', () => 
 const custom = (name, query) => ({ kind: 'CustomVariable', spec: { name, query } })
 const grid = { kind: 'AutoGridLayout', spec: { items: [{ spec: { element: { name: 'one' } } }] } }
 const sections = (kind, key) => (...all) => ({ kind, spec: { [key]: all.map((spec) => ({ spec: { layout: grid, ...spec } })) } }) // prettier-ignore
-const [tabs, rows] = [sections('TabsLayout', 'tabs'), sections('RowsLayout', 'rows')]
+const tabs = sections('TabsLayout', 'tabs')
+const rows = sections('RowsLayout', 'rows')
 const when = (visibility, kind, spec) => ({
   conditionalRendering: { spec: { visibility, items: [{ kind: `ConditionalRendering${kind}`, spec }] } },
 })

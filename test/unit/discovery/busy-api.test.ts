@@ -22,13 +22,17 @@ it.each([
     name: `vm${i}`,
     properties: { networkProfile: { networkInterfaces: [{ id: `/nic/${i}` }] } },
   }))
-  let [window, asked] = [0, 0]
+  let window = 0
+  let asked = 0
   /** The times of the requests for each network interface. */
   const requests = new Map<string, number[]>()
   network.serve('login.microsoftonline.com', () => json({ access_token: 't', expires_in: 3600 }))
   network.serve('management.azure.com', ({ url }) => {
     const now = Math.floor(clock.nowMs() / 5_000)
-    if (now !== window) [window, asked] = [now, 0]
+    if (now !== window) {
+      window = now
+      asked = 0
+    }
     if (url.pathname.startsWith('/nic/')) requests.set(url.pathname, [...(requests.get(url.pathname) ?? []), clock.nowMs()])
     if (++asked > 100) return { status: 429, headers: headers(clock.nowMs()) }
     if (url.pathname.startsWith('/nic/')) return json(nic)

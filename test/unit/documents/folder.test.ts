@@ -19,7 +19,8 @@ function open({ disk = simulatedDisk(seededRng(1)), nowMs = 1, ...kind } = {}) {
 }
 
 it('saves and deletes durably, also on a node that merges the change', () => {
-  const [first, second] = [open(), open()]
+  const first = open()
+  const second = open()
   second.folder.onChange = vi.fn()
   for (const text of ['one', 'two', null]) {
     first.save(text)
@@ -44,7 +45,8 @@ it('keeps a text that was edited on the disk', () => {
 })
 
 it('writes a file again that a full disk has kept from following its history', () => {
-  const [first, second] = [open(), open()]
+  const first = open()
+  const second = open()
   first.save('one')
   second.disk.failing = (_, path) => (path.includes('/team/') ? 'full' : null)
   expect(() => second.mergeFrom(first)).toThrow('full')
@@ -63,7 +65,8 @@ it('uses the file if the history has lost the text, unless the file differs', ()
 })
 
 it('names both sides of a conflict', () => {
-  const [first, second] = [open(), open({ nowMs: 2 })]
+  const first = open()
+  const second = open({ nowMs: 2 })
   first.save('one')
   second.mergeFrom(first)
   first.save(null)

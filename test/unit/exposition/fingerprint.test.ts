@@ -5,7 +5,9 @@ import { viewOf } from '../../../src/base/byte-ranges.ts'
 
 it('similar labels collide in either half of a fingerprint no more often than random numbers', () => {
   const count = 100_000
-  const [highs, lows, fingerprint] = [new Set(), new Set(), new Fingerprint()]
+  const highs = new Set()
+  const lows = new Set()
+  const fingerprint = new Fingerprint()
   for (let i = 0; i < count; i++) {
     const bytes = Buffer.from(`cpu="${i % 100}",pod="web-${Math.floor(i / 100)}"`)
     fingerprint.reset(1)

@@ -19,14 +19,19 @@ async function families() {
 
 describe('our own metrics', () => {
   it('a writer that is used again gives what a new one gives', async () => {
-    const [registry, writer, rng] = [new MetricsRegistry(), new FamilyWriter(), seededRng(1)]
-    const [gauge, histogram] = [registry.gauge('g', 'Gauge.', ['x']), registry.histogram('h', 'Histogram.', [1], ['x'])]
+    const registry = new MetricsRegistry()
+    const writer = new FamilyWriter()
+    const rng = seededRng(1)
+    const gauge = registry.gauge('g', 'Gauge.', ['x'])
+    const histogram = registry.histogram('h', 'Histogram.', [1], ['x'])
     for (let round = 0; round < 300; round++) {
-      const [metric, label] = [rng.chance(0.5) ? gauge : histogram, `${rng.below(4)}`]
+      const metric = rng.chance(0.5) ? gauge : histogram
+      const label = `${rng.below(4)}`
       if (rng.chance(0.4)) metric.remove(label)
       else if (metric === gauge) gauge.labels(label).set([0, -0, NaN, 1.5][rng.below(4)])
       else histogram.labels(label).observe(rng.below(3))
-      const [all, format] = [await registry.gather(), rng.chance(0.9) ? 'text' : 'openmetrics']
+      const all = await registry.gather()
+      const format = rng.chance(0.9) ? 'text' : 'openmetrics'
       expect(text(writer.write(all, format))).toBe(text(writeFamilies(all, format)))
     }
   })

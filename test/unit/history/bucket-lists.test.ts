@@ -44,7 +44,8 @@ async function list(kind, pageAt) {
 
 const s3 = (inner) => `<ListBucketResult>${inner}</ListBucketResult>`
 const entry = (key = 'a', size = '<Size>1</Size>') => `<Contents><Key>${key}</Key>${size}</Contents>`
-const [more, last] = ['<IsTruncated>true</IsTruncated>', '<IsTruncated>false</IsTruncated>']
+const more = '<IsTruncated>true</IsTruncated>'
+const last = '<IsTruncated>false</IsTruncated>'
 const azure = (inner) => `<EnumerationResults>${inner}</EnumerationResults>`
 
 it.each([

@@ -29,7 +29,8 @@ const reset = () => {
 function world(yaml, intercept = () => null, { hosts = ['s3'], environment = {}, host = s3Host('blocks') } = {}) {
   const clock = simulatedClock(1e12)
   const network = simulatedNetwork(clock, seededRng(1))
-  const [requests, logs] = [[], []]
+  const requests = []
+  const logs = []
   for (const name of hosts)
     network.serve(
       name,
@@ -185,7 +186,8 @@ it.each(['0s', '5s', '1d'])('response_header_timeout: %s leaves time for the bod
 })
 
 it('max_conns_per_host limits concurrent requests, and a cancelled one does not wait', async () => {
-  let [running, most] = [0, 0]
+  let running = 0
+  let most = 0
   const { put, run, clock, bucket } = world(s3('http_config: { max_conns_per_host: 2 }'), async () => {
     most = Math.max(most, ++running)
     await clock.sleep(1_000)

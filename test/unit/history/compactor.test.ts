@@ -20,7 +20,8 @@ async function bucketOn(disk: SimulatedDisk): Promise<DirectoryBucket> {
   const world = new HistoryWorld(undefined, bucket)
   for (const cluster of ['eu', 'us'])
     for (let window = 0; window < 5; window++) {
-      const [minTime, maxTime] = [window * 2 * hour, (window + 1) * 2 * hour]
+      const minTime = window * 2 * hour
+      const maxTime = (window + 1) * 2 * hour
       const ulid = ulidFrom(maxTime, `${cluster} ${window}`)
       await world.put([{ labels: { __name__: 'up' }, samples: [[minTime + 5, window]] }], { cluster }, { minTime, maxTime, ulid })
     }

@@ -31,7 +31,8 @@ const counts = 'count_over_time(x[1h])'
 
 class World extends QueryWorld {
   async opened() {
-    const [bucket, clock] = [withPatches(this.bucket), nodeClock()]
+    const bucket = withPatches(this.bucket)
+    const clock = nodeClock()
     return { bucket, catalog: await new CatalogReader(bucket, clock).read(), ports: { disk: this.disk, clock, temporary: '/tmp' } }
   }
 
@@ -80,7 +81,8 @@ it.each([
   const left = [kept, ...outside([series], hour, 2 * hour)]
   await world.expectSame(left)
   const growth = async () => (await world.query('increase(x[3h])', hours)).answer
-  const [before, { entries }] = [await growth(), (await world.opened()).catalog]
+  const before = await growth()
+  const { entries } = (await world.opened()).catalog
   expect(await world.purge({ dryRun: true })).toBe('1 block would be purged')
   expect((await world.opened()).catalog.entries).toEqual(entries)
   expect(await world.purge()).toMatch(/^1 block purged/)
@@ -165,7 +167,8 @@ it('`bucket upload` joins overlapping blocks, applies tombstones, and resumes', 
       })
       BlockReader.open(disk, new PageCache(0), `/old/${ulid}`).delete(deletion.matchers, deletion.startMs, deletion.endMs)
     }
-  const [lines, shares] = [[], []]
+  const lines = []
+  const shares = []
   const io = { print: (line) => lines.push(line), progress: (done, total) => shares.push(done / total) }
   const upload = async (label = { cluster: '"eu"', replica: 'a' }, from = '/old') =>
     uploadDirectory(await world.opened(), from, { label }, io)
@@ -220,7 +223,8 @@ it('`bucket upload` names the deletions that also apply to its samples', async (
 it('purged blocks that listed no sources do not replace each other', async () => {
   const world = new World()
   for (const minTime of [0, 2 * hour]) {
-    const [maxTime, compaction] = [minTime + 2 * hour, { ...newCompaction(''), sources: [] }]
+    const maxTime = minTime + 2 * hour
+    const compaction = { ...newCompaction(''), sources: [] }
     await world.put(within([gone, kept], minTime, maxTime), { cluster: 'eu', replica: 'a' }, { minTime, maxTime, compaction })
   }
   await putDeletion(world.bucket, { ...deletion, startMs: 0, endMs: 4 * hour })

@@ -40,7 +40,8 @@ it('lists pages of 1,000, and refuses to go on without its directory', async () 
 
 it('copies a large object in pieces, and reads only complete ranges', async () => {
   const { disk, bucket } = await start()
-  const [bytes, openFiles] = [Buffer.alloc(2 ** 22 + 3, 'abcdefg'), watchOpenFiles(disk)]
+  const bytes = Buffer.alloc(2 ** 22 + 3, 'abcdefg')
+  const openFiles = watchOpenFiles(disk)
   await bucket.put('a', sourceOf(bytes))
   expect(bytes.equals(await bucket.get('a'))).toBe(true)
   expect([...(await bucket.get('a', { offset: 2 ** 22, length: 3 }))]).toEqual([...bytes.subarray(-3)])

@@ -7,7 +7,9 @@ import { SampleColumns } from '../../../src/model/samples.ts'
 import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'
 import { downsample } from '../../support/buckets/downsample.ts'
 
-const [minute, fiveMinutes, hour] = [60_000, 300_000, 3_600_000]
+const minute = 60_000
+const fiveMinutes = 300_000
+const hour = 3_600_000
 type Sample = readonly [time: number, value: number]
 
 function columnsOf(samples: readonly Sample[]): SampleColumns {
@@ -45,7 +47,8 @@ function pointsOf(chunks: readonly ChunkData[]): Record<'count' | 'sum' | 'min' 
 }
 /** As a query adds it up: each chunk begins with a true value, and has the last one at its end. */
 function growthOf(chunks: readonly ChunkData[]): number {
-  let [growth, before] = [0, NaN]
+  let growth = 0
+  let before = NaN
   for (const { bytes } of chunks) {
     const { values, length } = decodeParts(bytes).counter
     if (!Number.isNaN(before)) growth += values[0]! < before ? values[0]! : values[0]! - before
@@ -64,14 +67,18 @@ it('makes the chunks that Thanos makes', () => {
 it('an hour made of five minutes is an hour made of samples', () => {
   const rng = seededRng(7)
   const samples: Sample[] = []
-  let [value, growth] = [0, 0]
+  let value = 0
+  let growth = 0
   for (let time = 17; time < 20 * 24 * hour; time += 3 * minute) {
     const step = rng.below(10)
     const isReset = rng.chance(0.001)
     value = isReset ? step : value + step
     if (samples.length > 0) growth += step
     if (!rng.chance(0.1) || isReset || samples.length === 0) samples.push([time, value])
-    else [value, growth] = [value - step, growth - step]
+    else {
+      value = value - step
+      growth = growth - step
+    }
   }
   const fine = coarse(columnsOf(samples))
   const downsampler = new Downsampler(hour)

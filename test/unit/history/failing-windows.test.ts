@@ -12,7 +12,9 @@ const numbers = (from, to) => Array.from({ length: to - from }, (_, i) => from +
 
 /** A storage of 30 windows. `run` returns all windows that were shipped so far. */
 function uploads(uploadedWindows) {
-  const [clock, disk, endMs] = [simulatedClock(31 * rangeMs), simulatedDisk(seededRng(1)), 30 * rangeMs]
+  const clock = simulatedClock(31 * rangeMs)
+  const disk = simulatedDisk(seededRng(1))
+  const endMs = 30 * rangeMs
   disk.makeDirectory('/history')
   const status = { listedMs: 0, trouble: null, deletions: [], ownBlocks: [], uploadedUntilMs: uploadedWindows * rangeMs }
   const local = [{ ulid: 'block', minTime: 0, maxTime: endMs, compaction: {} }]

@@ -20,7 +20,8 @@ async function worldAt(nowMs: number) {
   const { bucket } = world
   const clock = simulatedClock(nowMs)
   const put = async (from: number, source = 'ruler', name = `${source} ${from}`) => {
-    const [minTime, maxTime] = [from * hour, (from + 2) * hour]
+    const minTime = from * hour
+    const maxTime = (from + 2) * hour
     const rows = [{ labels: { __name__: 'up' }, samples: [[minTime, 1]] }]
     return (await world.put(rows, { source }, { minTime, maxTime, ulid: ulidFrom(maxTime, name) })).ulid
   }

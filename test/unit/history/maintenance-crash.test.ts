@@ -30,7 +30,8 @@ async function bucketOn(disk: SimulatedDisk): Promise<DirectoryBucket> {
   const bucket = new DirectoryBucket(disk, '/bucket')
   const world = new HistoryWorld(undefined, bucket)
   for (const [from, to] of blocks) {
-    const [minTime, maxTime] = [from * day, to * day]
+    const minTime = from * day
+    const maxTime = to * day
     const samples = Array.from({ length: (to - from) * perDay }, (_, i): [number, number] => [minTime + (i * day) / perDay, i])
     await world.put([{ labels: { __name__: 'up' }, samples }], { cluster: 'eu' }, { minTime, maxTime, ulid: ulidFrom(maxTime, 'eu') })
   }

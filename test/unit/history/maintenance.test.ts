@@ -22,7 +22,8 @@ async function worldWith(maintenance: MaintenanceOptions, first: readonly Sample
   const bucket = new DirectoryBucket(disk, '/bucket')
   const world = new HistoryWorld(undefined, bucket)
   const put = (from: number, to: number, over: Partial<BlockMeta> = {}): Promise<BlockMeta> => {
-    const [minTime, maxTime] = [from * hour, to * hour]
+    const minTime = from * hour
+    const maxTime = to * hour
     const rows = [{ labels: { __name__: 'up' }, samples: from === 0 ? first : [[minTime + 5, from] as const] }]
     return world.put(rows, { cluster: 'eu' }, { minTime, maxTime, ulid: ulidFrom(maxTime, `${from}`), ...over })
   }

@@ -14,7 +14,8 @@ it('tells what the bucket has, and what is wrong', async () => {
   const disk = simulatedDisk(seededRng(1))
   const world = new HistoryWorld(disk)
   const put = (cluster: string, from: number, to: number, resolutionMs = 0) => {
-    const [minTime, maxTime] = [from * hour, to * hour]
+    const minTime = from * hour
+    const maxTime = to * hour
     const ulid = ulidFrom(maxTime, `${cluster} ${resolutionMs}`)
     return world.put(rows(minTime), { cluster }, { minTime, maxTime, ulid }, { resolutionMs })
   }

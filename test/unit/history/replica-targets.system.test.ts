@@ -4,7 +4,8 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { differences, outside, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
 import { repetitions } from '../../support/long-tests.ts'
 
-const [stepMs, endMs] = [30_000, 3_600_000]
+const stepMs = 30_000
+const endMs = 3_600_000
 const range = { startMs: 330_000, endMs: endMs - 60_000, stepMs: 7_000 }
 const join = 'sum by (version) (read_ms * on (instance) group_left (version) pod_info)'
 
@@ -77,7 +78,8 @@ it.each(seeds)('seed %i: a pod counts once while either server is down or cannot
 })
 
 it('a series that only the second server has is shown', async () => {
-  const [a, b] = [scraped(0, []).filter(({ labels }) => labels.__name__ !== 'read_ms'), scraped(20_000, [])]
+  const a = scraped(0, []).filter(({ labels }) => labels.__name__ !== 'read_ms')
+  const b = scraped(20_000, [])
   expect(differences((await (await pair('eu', a, b)).query('read_ms', range)).answer, truth(b, 'read_ms', range))).toEqual([])
 })
 

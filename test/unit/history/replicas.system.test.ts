@@ -82,7 +82,8 @@ it('real resets stay, and a counter that both replicas see keeps its exact growt
     const seen = (offsetMs: number): Series[] => [
       { labels: { __name__: 'x' }, samples: values.map((one, i) => [i * minute + offsetMs, one]) },
     ]
-    let [a, b] = [seen(7_000), seen(7_000 + rng.below(20_000))]
+    let a = seen(7_000)
+    let b = seen(7_000 + rng.below(20_000))
     for (let from = hour; from < endMs - hour; from += hour) {
       const outage = [from + rng.below(20) * minute, from + (20 + rng.below(35)) * minute] as const
       if (rng.chance(0.6)) a = outside(a, ...outage)

@@ -22,7 +22,8 @@ async function keptBy(retention: HistoryRetention, valueOf = (hours: number) => 
   const bucket = new DirectoryBucket(disk, '/bucket')
   const world = new HistoryWorld(undefined, bucket)
   for (let at = 0; at < 32; at++) {
-    const [minTime, maxTime] = [at * day, (at + 1) * day]
+    const minTime = at * day
+    const maxTime = (at + 1) * day
     const samples = Array.from({ length: 24 }, (_, i): [number, number] => [minTime + i * hour, valueOf(at * 24 + i)])
     await world.put([{ labels: { __name__: 'up' }, samples }], { cluster: 'eu' }, { minTime, maxTime, ulid: ulidFrom(maxTime, 'eu') })
   }

@@ -30,7 +30,8 @@ function waiting(disk: SimulatedDisk): BlockMeta[] {
   const directory = waitingDirectory('/history')
   disk.makeDirectory(directory)
   return [0, 1].map((window) => {
-    const [minTime, maxTime] = [window * 2 * hour, (window + 1) * 2 * hour]
+    const minTime = window * 2 * hour
+    const maxTime = (window + 1) * 2 * hour
     return writeBlock(disk, directory, [{ labels: { __name__: 'up' }, samples: [[minTime + 1, 1]] }], {
       minTime,
       maxTime,

@@ -10,7 +10,9 @@ const frame = encodeFrame({ kind: 'bounds', beganMs: 1, floors: [] })
 const size = frame.length
 
 function open(disk = simulatedDisk(seededRng(1))) {
-  const [file, offsets, openFiles] = [new IncidentFile(disk, '/d/f'), [], watchOpenFiles(disk)]
+  const file = new IncidentFile(disk, '/d/f')
+  const offsets = []
+  const openFiles = watchOpenFiles(disk)
   const damaged = finishSteps(file.load((_, offset) => offsets.push(offset)))
   return { disk, file, offsets, damaged, openFiles }
 }
@@ -25,7 +27,8 @@ it.each([0, 2 ** 22 - size - 5, 2 ** 22 + 5])('finds the frames around %i damage
 
 it('makes appended frames durable, and syncs the name once for each new file', async () => {
   const { disk, file, openFiles } = open()
-  const [syncNames, onReplaced] = [vi.spyOn(disk, 'syncNames'), vi.fn()]
+  const syncNames = vi.spyOn(disk, 'syncNames')
+  const onReplaced = vi.fn()
   for (let i = 0; i < 3; i++) await file.append([frame])
   expect(open(afterPowerCut(disk)).offsets).toEqual([0, size, 2 * size])
   await file.replace([new Uint8Array(300_000), frame], onReplaced)

@@ -21,7 +21,9 @@ import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { pendingAlert } from '../../../src/rules/alerting-rule.ts'
 import { incidentRecord, pageEvent } from '../../support/paging/incident-records.ts'
 
-const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000]
+const minuteMs = 60_000
+const hourMs = 3_600_000
+const dayMs = 86_400_000
 const t0 = Date.parse('2026-03-10T12:00:00Z')
 const everything = { startMs: -Infinity, endMs: Infinity, selectors: [], receiver: '', states: incidentStates }
 const down = labelsFromObject({ alertname: 'Down', team: 'a' })

@@ -61,7 +61,9 @@ it('facts give the same bytes in any order and grouping, however often they come
 it.each(Array.from({ length: repetitions(9) }, (_, i) => i))(
   'holds what a Map does, over crashes and a full disk, seed %i',
   async (seed) => {
-    const [rng, clock, disk] = [seededRng(seed), simulatedClock(1_000), simulatedDisk(seededRng(seed))]
+    const rng = seededRng(seed)
+    const clock = simulatedClock(1_000)
+    const disk = simulatedDisk(seededRng(seed))
     const model = new Map<string, IncidentRecord>()
     let store = await open(clock, disk)
     let rewrites = 0
@@ -95,7 +97,8 @@ it('reads the files of several nodes one after the other, each with a torn end, 
     await store.close()
     return Buffer.concat([disk.read(path), disk.read(path).subarray(0, 30)])
   }
-  const [disk, bytes] = [newDisk(), Buffer.concat([await fileWith('a'), await fileWith('b')])]
+  const disk = newDisk()
+  const bytes = Buffer.concat([await fileWith('a'), await fileWith('b')])
   bytes[bytes.indexOf('"alertname","b"')] ^= 1
   disk.makeDirectory('/data/incidents')
   disk.write(path, bytes)
@@ -109,7 +112,8 @@ it('reads the files of several nodes one after the other, each with a torn end, 
 })
 
 it('does not replace a file that it cannot read for a while', async () => {
-  const [clock, disk] = [simulatedClock(1_000), newDisk()]
+  const clock = simulatedClock(1_000)
+  const disk = newDisk()
   const first = await open(clock, disk)
   first.put(incidentRecord({ alertname: 'A' }, 1, 2), 'own')
   await first.close()
@@ -122,7 +126,9 @@ it('does not replace a file that it cannot read for a while', async () => {
 })
 
 it('a flapping rule loses its oldest incidents and no other rule any, also after a restart', async () => {
-  const [clock, disk, sizeMax] = [simulatedClock(100_000), newDisk(), 100_000]
+  const clock = simulatedClock(100_000)
+  const disk = newDisk()
+  const sizeMax = 100_000
   const store = await open(clock, disk, { sizeMax })
   for (let i = 0; i < 30; i++) store.put(incidentRecord({ alertname: 'Rare' }, i, i + 1), 'own')
   store.put(incidentRecord({ alertname: 'Flapping', disk: 'still' }, 0, null), 'own')
@@ -220,7 +226,9 @@ it('the repeated notifications of a storm push out no other rule', async () => {
 })
 
 it('an eviction while the clock was ahead removes no later incidents, also after a restart', async () => {
-  const [clock, disk, sizeMax] = [simulatedClock(3_650 * dayMs), newDisk(), 100_000]
+  const clock = simulatedClock(3_650 * dayMs)
+  const disk = newDisk()
+  const sizeMax = 100_000
   const store = await open(clock, disk, { sizeMax })
   for (let i = 400; i > 0; i--) store.put(incidentRecord({ alertname: 'A' }, clock.nowMs() - i, clock.nowMs() - i), 'own')
   expect(store.counts.evicted).toBeGreaterThan(0)

@@ -3,7 +3,9 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { AlertQueue } from '../../../src/notifier/alert-queue.ts'
 
 it('keeps the newest alerts in order, like an array', () => {
-  const [queue, rng, model] = [new AlertQueue(150), seededRng(1), []]
+  const queue = new AlertQueue(150)
+  const rng = seededRng(1)
+  const model = []
   for (let step = 0; step < 60; step++) {
     const added = Array.from({ length: rng.below(200) }, (_, i) => `${step}.${i}`)
     const dropped = model.splice(0, model.push(...added) - 150)

@@ -12,7 +12,10 @@ const alert = { labels: ['alertname', 'A'], annotations: [], startsAtMs: 1, ends
 const url = 'http://am/api/v2/alerts'
 
 function start(status = 200, flags = {}) {
-  const [clock, metrics, lines, own] = [simulatedClock(), new MetricsRegistry(), [], vi.fn(() => true)]
+  const clock = simulatedClock()
+  const metrics = new MetricsRegistry()
+  const lines = []
+  const own = vi.fn(() => true)
   const client = { request: vi.fn(() => clock.sleep(500).then(() => ({ status }))), close: vi.fn(() => clock.sleep(100)) }
   const notifier = new Notifier({
     clock,

@@ -4,7 +4,8 @@ import { expect, it } from 'vitest'
 import { itemsOf, membersOf, parseInPieces } from '../../../protocols/otlp/json-pieces.ts'
 
 function whole(value) {
-  const [items, members] = [itemsOf(value), membersOf(value)]
+  const items = itemsOf(value)
+  const members = membersOf(value)
   if (items !== null) return Array.from(items, whole)
   return members === null ? value : Object.fromEntries(Array.from(members, ([name, inner]) => [name, whole(inner)]))
 }

@@ -6,7 +6,8 @@ import { decodeZoneFile } from '../../../src/ports/node/zone-file.ts'
 const zones = ['Asia/Tokyo', 'Asia/Kolkata', 'Europe/Berlin', 'America/New_York', 'Australia/Lord_Howe', 'America/Santiago']
 
 it.skipIf(!existsSync('/usr/share/zoneinfo/Asia/Tokyo')).each(zones)("%s has the offsets of the runtime's database", (name) => {
-  const [ours, theirs] = [decodeZoneFile(readFileSync(`/usr/share/zoneinfo/${name}`)), timeZone(name)!]
+  const ours = decodeZoneFile(readFileSync(`/usr/share/zoneinfo/${name}`))
+  const theirs = timeZone(name)!
   const stepMs = 1_800_000
   // Files list transitions until 2037 at most, so their rule applies to the second year
   for (const year of [2021, 2041])

@@ -227,7 +227,8 @@ it('gives the same values as columns, with gaps and what is no number', () => {
   ]) {
     const { value } = run(query, range)
     const read = (asColumns) => JSON.parse(new TextDecoder().decode(encodeQueryValue(value, asColumns)))
-    const [rows, columns] = [read(false), read(true)]
+    const rows = read(false)
+    const columns = read(true)
     expect(columns.resultType).toBe('columns')
     const again = columns.result.map(({ column, ...rest }) => ({
       ...rest,
@@ -374,7 +375,8 @@ it('classic selectors read from no set after the next selection', () => {
   let selections = 0
   const strict: SeriesSource = {
     select(query) {
-      const [set, own] = [storage.select(query), ++selections]
+      const set = storage.select(query)
+      const own = ++selections
       return { ...set, read: (index, into) => (own === selections ? set.read(index, into) : into.clear()) }
     },
   }

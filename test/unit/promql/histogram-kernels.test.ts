@@ -46,7 +46,8 @@ it.each([
       applied.difference ||= difference !== null
       if (difference !== null)
         expect(difference).toEqual(multiply(compact(withCounterReset(subtract(last, other).result, counterReset.gauge)), 1 / 3))
-      const [before, expected] = [structuredClone(sum), addToSum(sum, other).result]
+      const before = structuredClone(sum)
+      const expected = addToSum(sum, other).result
       const isAdded = addInPlace(sum, other)
       applied.sum ||= isAdded
       expect(sum).toEqual(isAdded ? expected : before)

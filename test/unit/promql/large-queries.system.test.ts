@@ -35,7 +35,8 @@ it.each([
   const pool = { charge: () => true, discharge() {}, clientBytes: Infinity, setup: { workers: 1 } }
   const memory = new ThreadMemory(pool).open(1)
   // Stands for a query that is large enough to be measured
-  const [heldBytes, settle] = [1 << 20, memory.settle.bind(memory)]
+  const heldBytes = 1 << 20
+  const settle = memory.settle.bind(memory)
   memory.reserve(heldBytes)
   let measures = 0
   memory.settle = (bytes) => (measures++, settle(heldBytes + bytes))
@@ -85,7 +86,8 @@ it('reserves computed histograms at once, also among many selectors', () => {
   const storage = new MemoryStorage()
   const { histogram } = parseTestHistogram(`{{count:160 sum:1 buckets:[${'1 '.repeat(160)}]}}`)
   for (let i = 0; i < 400; i++) storage.append(['__name__', 'h', 'i', `${i}`], 0, 0, histogram)
-  let [chargedBytes, peakBytes] = [0, 0]
+  let chargedBytes = 0
+  let peakBytes = 0
   const pool = {
     charge: (_, bytes) => (peakBytes = Math.max(peakBytes, (chargedBytes += bytes))),
     discharge: (_, bytes) => (chargedBytes -= bytes),

@@ -25,7 +25,9 @@ const pushTo = (store, job) =>
 const pushed = () => pushTo(new PushStore(() => null, true), 'j')
 
 async function start(disk = simulatedDisk(seededRng(1)), isReplicated = false) {
-  const [store, lines, openFiles] = [new PushStore(() => null, true), [], watchOpenFiles(disk)]
+  const store = new PushStore(() => null, true)
+  const lines = []
+  const openFiles = watchOpenFiles(disk)
   const persistence = new Persistence(store, { disk, path: '/d/f', logger: loggerInto(lines), isReplicated })
   await persistence.open()
   const push = (job, group = pushTo(store, job)) => persistence.changed(group.labels, group)

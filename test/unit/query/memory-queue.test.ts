@@ -49,7 +49,10 @@ it.each([
 
 it('large queries wait in the order of their arrival, and small ones pass them', async () => {
   const { start, pool } = rig()
-  const [first, second, third, small] = [await start(60), await start(50), await start(10), await start(1)]
+  const first = await start(60)
+  const second = await start(50)
+  const third = await start(10)
+  const small = await start(1)
   expect(states(first, second, third, small)).toEqual(['running', 'waiting', 'waiting', 'running'])
   await first.finish()
   expect(states(second, third)).toEqual(['running', 'waiting'])
@@ -61,7 +64,8 @@ it('large queries wait in the order of their arrival, and small ones pass them',
 
 it('a rule has memory that clients cannot take, and gets more by restarting their largest query', async () => {
   const { start } = rig()
-  const [large, medium] = [await start(60), await start(20)]
+  const large = await start(60)
+  const medium = await start(20)
   const rule = await start(20, 'rule')
   expect(states(large, medium, rule)).toEqual(['running', 'running', 'running'])
   const larger = await start(30, 'rule')
@@ -187,7 +191,8 @@ it.each([
   [100, 0],
 ])('with room for %i of 100 MiB, a query that drops 40 MiB of buffers causes %i collections', (roomMib, expected) => {
   const { pool } = rig()
-  let [collections, deadBytes] = [0, 0]
+  let collections = 0
+  let deadBytes = 0
   const collect = () => (collections++, (deadBytes = 0))
   const account = new ThreadMemory(pool, collect, () => 200 * MiB + deadBytes).open(1)
   pool.open(1, priorities.client, 0)

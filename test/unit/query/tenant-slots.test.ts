@@ -17,7 +17,9 @@ it('lets only the tenant at its limit wait, and counts a query for each of its t
       .catch(({ message }) => message)
   const [leave] = [await enter(['bank']), await enter(['bank', 'shop'])]
   const cancel = new Cancel()
-  const [canceled, next, late] = [enter(['bank'], cancel), enter(['bank']), enter(['shop', 'bank'])]
+  const canceled = enter(['bank'], cancel)
+  const next = enter(['bank'])
+  const late = enter(['shop', 'bank'])
   expect(await enter(['shop'])).toBeTypeOf('function')
   cancel.cancel()
   leave()

@@ -53,7 +53,8 @@ it.each([
   [200, [200]],
   [201, [200, 1]],
 ])('%i claims go to the electing node in requests of %j', async (length, expected) => {
-  const [elections, sizes] = [new Elections(), []]
+  const elections = new Elections()
+  const sizes = []
   const request = async (_, { body }) => {
     sizes.push(body.length)
     return { body: elections.elect(body, 0) }

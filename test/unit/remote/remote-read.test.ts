@@ -112,7 +112,8 @@ describe('remote read', () => {
 describe('a reload during a remote read', () => {
   /** As with real clients, `close` waits for the running request, and later requests are refused. */
   async function reading() {
-    const [localStart, response] = [Promise.withResolvers<number>(), Promise.withResolvers<void>()]
+    const localStart = Promise.withResolvers<number>()
+    const response = Promise.withResolvers<void>()
     const clients: { isClosed: boolean }[] = []
     const http: Http = {
       client: () => {

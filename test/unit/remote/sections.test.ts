@@ -6,7 +6,8 @@ import { loadConfig } from '../../../src/config/prometheus-config.ts'
 import { matchProgress, wantedSections } from '../../../src/remote-write/sections.ts'
 import { memoryFiles } from '../../support/config-files.ts'
 
-const [u, v] = ['http://u/', 'http://v/']
+const u = 'http://u/'
+const v = 'http://v/'
 const tenant = (id, name = '') => ({ url: u, name, headers: { tenant: id } })
 const rows = [Float64Array.of(3, 0)]
 

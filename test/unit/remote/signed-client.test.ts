@@ -49,7 +49,8 @@ it.each([
 it('azuread: certificate signs its own assertion with an encrypted key', async () => {
   const { network, ports, clock } = discoveryBench()
   const directory = mkdtempSync(join(tmpdir(), 'azure-'))
-  const [file, keyFile] = [join(directory, 'c.pem'), join(directory, 'k.pem')]
+  const file = join(directory, 'c.pem')
+  const keyFile = join(directory, 'k.pem')
   const { publicKey, privateKey } = generateKeyPairSync('rsa', {
     modulusLength: 2048,
     publicKeyEncoding: { type: 'spki', format: 'pem' },

@@ -29,7 +29,9 @@ it.each([
   for (const count of [1, 700, 4097, 9000, 900]) {
     const first = rng.below(1000)
     const wanted = Array.from({ length: count }, (_, i) => {
-      const [labels, value, timeMs] = [numberedLabels(first + i), rng.next(), rng.chance(0.9) ? 1.7e12 : rng.below(1e6)]
+      const labels = numberedLabels(first + i)
+      const value = rng.next()
+      const timeMs = rng.chance(0.9) ? 1.7e12 : rng.below(1e6)
       const bytes = builder.form(labels)
       const [high, low] = halves(value)
       builder.sample({ bytes, view: viewOf(bytes), start: 0, end: bytes.length }, timeMs, low, high)

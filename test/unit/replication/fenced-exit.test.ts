@@ -17,7 +17,9 @@ const alias = 1.5 * 2 ** 19 * publisherEpochs + 7
  * sealed blocks. Earlier steps take longer than later ones, so a step that is not awaited is overtaken.
  */
 function running(fence = null) {
-  const [clock, disk, logger] = [simulatedClock(1.7e12, afterPromises), simulatedDisk(seededRng(1)), recordingLogger()]
+  const clock = simulatedClock(1.7e12, afterPromises)
+  const disk = simulatedDisk(seededRng(1))
+  const logger = recordingLogger()
   const world = { queued: ['record'], unacked: [], saved: [], publisher, refusal: null, natsBackMs: 0, tableBackMs: 0, replayedMs: 0 }
   const isPast = (ms) => clock.monotonicMs() >= ms
   const handlers = new Set<() => void>()

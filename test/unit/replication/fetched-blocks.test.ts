@@ -11,7 +11,8 @@ import { broughtBlocksReceiver } from '../../../src/replication/older-releases/b
 
 it('leaves nothing of a block that only an interrupted transfer had', async () => {
   const disk = simulatedDisk(seededRng(1))
-  const [gone, kept] = ['01HF7YAT00CEN5SJDHEVW2797J', '01HF7YC1209KBC7R6EPE0RWKC0']
+  const gone = '01HF7YAT00CEN5SJDHEVW2797J'
+  const kept = '01HF7YC1209KBC7R6EPE0RWKC0'
   const transferOf = (block, isComplete) => {
     const files = ['index', 'meta.json'].map((name) => ({ name: `blocks/${block}/${name}`, bytes: 4 }))
     const request = async (_, { kind, name }) =>
@@ -26,7 +27,8 @@ it('leaves nothing of a block that only an interrupted transfer had', async () =
 
 /** A node that fetches from one with a block of shard 0 in /source. Each read takes a second. */
 function fetcherWithSource() {
-  const [disk, clock] = [simulatedDisk(seededRng(1)), simulatedClock()]
+  const disk = simulatedDisk(seededRng(1))
+  const clock = simulatedClock()
   const write = (directory) => {
     disk.makeDirectory(directory)
     const shard = { shard: 0, shards: 2, generation: 1 }

@@ -34,7 +34,8 @@ it('keeps start times in remote write, after a log was lost', async () => {
 })
 
 it('releases the series that it has opened if the replica fails', async () => {
-  const [open, released] = [new Set(), []]
+  const open = new Set()
+  const released = []
   const appender = {
     appendDeletion() {},
     open: (labels) => open.add(labels).size,
@@ -61,7 +62,10 @@ function deletion(id, offset, name, startMs, endMs) {
  */
 async function handedOver(stored, { own = [], others = [], failure = (_ms) => null, wantedMs = Infinity } = {}) {
   const clock = simulatedClock(1_000_000, afterPromises)
-  const [log, batches, guards, names] = [[], [], [], []]
+  const log = []
+  const batches = []
+  const guards = []
+  const names = []
   const all = Object.values<number[]>(stored).flat()
   const read = ({ startMs, endMs }) =>
     Object.entries<number[]>(stored)

@@ -178,7 +178,8 @@ it.each([
 it('waits for samples of a lost log that another node has yet to write', async () => {
   const owed = [{ first: 9, base: 5, owed: { nodes: [2], toMs: lackingMs } }]
   const rows = [{ ready: [1, 2], learning: [], logs: owed }, ...table.rows.slice(1)]
-  const [some, whole] = [gapsOf(), gapsOf({ needsWholeRange: true })]
+  const some = gapsOf()
+  const whole = gapsOf({ needsWholeRange: true })
   expect(await hive({ rows }).query(some)).toBe('0 of 1, 1 of 2, 2 of 3')
   expect(some.warnings()).toEqual([expect.stringContaining('samples from before')])
   expect(await hive({ rows }).query(whole)).toBe('1 of 2, 2 of 3')

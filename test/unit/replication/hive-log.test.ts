@@ -146,7 +146,9 @@ describe('the readers of a shard', () => {
 
   it('all get each record: the replica, remote write and the copy on disk', async () => {
     const { clock, hiveLog, received, publish } = await reader()
-    const [replica, first, second] = [[], [], []]
+    const replica = []
+    const first = []
+    const second = []
     const onDisk = () => Array.fromAsync(received.read(0, 2), ({ offset }) => offset)
     await publish(1)
     hiveLog.follow(0, 2, ({ offset }) => replica.push(offset), expect.unreachable)

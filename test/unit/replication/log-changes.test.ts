@@ -64,7 +64,8 @@ it.each([
   expect(created).toEqual(isCreated ? [2 ** 32] : [])
 })
 
-const [second, third] = [2 ** 32, 2 ** 33]
+const second = 2 ** 32
+const third = 2 ** 33
 const at = (offset, log = 1) => ({ log, offset })
 const lost = { first: 1, end: 0, isThere: false }
 

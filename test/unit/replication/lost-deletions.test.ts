@@ -6,7 +6,8 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { descendsFrom, repeatLostDeletions } from '../../../src/replication/replicas/lost-deletions.ts'
 import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 
-const [nowMs, hourMs] = [1.7e12, 3_600_000]
+const nowMs = 1.7e12
+const hourMs = 3_600_000
 
 /** Returns when a deletion that was requested at `requestedMs` is repeated. `newestMs` is the time of the replica's newest sample. */
 async function repeats({ requestedMs = nowMs, newestMs = nowMs, wantedMs = Infinity, failure = null }) {

@@ -53,7 +53,9 @@ it('has what came until a tenth of a second before a power cut, up to the first 
 
 /** A node with an empty disk. `durable` reads the offsets of a shard that would survive a power cut now. */
 function node(fileBytes?: number) {
-  const [disk, clock, logger] = [simulatedDisk(seededRng(1)), simulatedClock(1.7e12, afterPromises), recordingLogger()]
+  const disk = simulatedDisk(seededRng(1))
+  const clock = simulatedClock(1.7e12, afterPromises)
+  const logger = recordingLogger()
   const openFiles = new Set()
   const openFile = disk.open.bind(disk)
   disk.open = (path, mode) => {

@@ -175,7 +175,8 @@ it('no ack overtakes one of its shard that waits for the disk', async () => {
 function leaderAndWriter(rows = [{ ready: [1, 2] }], log = answering) {
   const clock = simulatedClock(1.7e12, afterPromises)
   const bus = embeddedBus(clock)
-  const [acks, messages] = [[], []]
+  const acks = []
+  const messages = []
   bus.subscribe('hive.applied.*', ({ body }) => messages.push(body.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0)))
   const membership = { number: 1, table: { rows }, isAlive: () => true, isClaimed: () => false, isPartitioned: false, ...unfenced }
   const writing = { ...membership, number: 2, noteEpoch: (epoch) => epoch > 1 && (writing.fence = { kind: 'superseded' }) }

@@ -17,11 +17,14 @@ import { writeBlock } from '../../support/tsdb/blocks.ts'
 
 const [a, b, c] = [1, 2, 3].map((timeMs) => ulidFrom(timeMs, ''))
 const own = { shard: 0, shards: 2, generation: 1, hive: 'hive' }
-const [source, staged, replica] = ['/source/blocks', '/data/promhive/incoming/0', '/data/promhive/shards/0']
+const source = '/source/blocks'
+const staged = '/data/promhive/incoming/0'
+const replica = '/data/promhive/shards/0'
 
 /** A node that fetches shard 0 from the files in /source. Each request takes 10 ms, and returns at most 200 bytes. */
 function node(manifest = null, deps = {}) {
-  const [disk, clock] = [simulatedDisk(seededRng(1)), simulatedClock(0, afterPromises)]
+  const disk = simulatedDisk(seededRng(1))
+  const clock = simulatedClock(0, afterPromises)
   const world = { reads: new Set(), events: [], failing: '', progress: null }
   const put = (path, length) => {
     makeDurableDirectory(disk, path.slice(0, path.lastIndexOf('/')))
@@ -201,7 +204,8 @@ it('downloads the files of a block that it cannot link, and links those that an 
 
 it('closes the file of a download that fails', async () => {
   const { disk, world, make } = node()
-  const [open, files] = [disk.open.bind(disk), []]
+  const open = disk.open.bind(disk)
+  const files = []
   disk.open = (path, mode) => (files[files.length] = open(path, mode))
   world.failing = 'shard/snapshot-1'
   await make()

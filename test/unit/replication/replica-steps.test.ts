@@ -18,10 +18,12 @@ const defaults = { end: 50, until: 50, alive: [1, 2, 3], responsive: [1, 3], ful
  * the end of the log, and `until` that of the source's replica.
  */
 function node(row, replica?, given = {}) {
-  const [clock, logger] = [simulatedClock(1.7e12, afterPromises), recordingLogger()]
+  const clock = simulatedClock(1.7e12, afterPromises)
+  const logger = recordingLogger()
   const world = { ...defaults, ...given, held: structuredClone(given.held ?? [replica]) }
   const table = { rows: [{ learning: [], partial: [], ...row }], nodes: [1, 2, 3].map((number) => ({ number })), ...given.table }
-  const [steps, handlers] = [[], new Set<() => void>()]
+  const steps = []
+  const handlers = new Set<() => void>()
   const step = async (name, effect?) => {
     const isFailing = steps.push(name) - 1 === world.failsAt
     await clock.sleep(10)

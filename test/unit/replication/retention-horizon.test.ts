@@ -6,7 +6,8 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 it('goes by the fullest of the nodes that have the same limit', async () => {
   const clock = simulatedClock(10_000)
   const bus = embeddedBus(clock)
-  const [a, b] = [new RetentionHorizon(bus, clock), new RetentionHorizon(bus, clock)]
+  const a = new RetentionHorizon(bus, clock)
+  const b = new RetentionHorizon(bus, clock)
   expect(b.fromMs('100')).toBe(-Infinity)
   a.publish('100', -Infinity)
   a.publish('100', 5000)

@@ -93,7 +93,8 @@ it('waits for a node that still sends, but not for ever', async () => {
 
 it('stores the end of a request at once, and other progress without a request every 30 s', async () => {
   const clock = simulatedClock(1.7e12)
-  let [stored, version] = [null, 0]
+  let stored = null
+  let version = 0
   const value = { write: async (bytes) => ((stored = decodeSent(bytes)), ++version) }
   const positions = await SentPositions.take({ shard: 0, node: 1, epoch: 1, value, clock, allows: async () => true }, null)
   const at = (done, sending = done) => ({ done: [Float64Array.of(done, 0)], sending: [Float64Array.of(sending, 0)] })

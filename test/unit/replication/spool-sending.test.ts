@@ -13,7 +13,8 @@ const idOf = (sequence) => ({ publisher: 1, sequence })
 
 /** A spool for two shards. NATS responds after 100 ms, and gives the nth record that it accepts the offset 100 + n. */
 async function spooler(isDown = false) {
-  const [clock, logger] = [simulatedClock(1.7e12, afterPromises), recordingLogger()]
+  const clock = simulatedClock(1.7e12, afterPromises)
+  const logger = recordingLogger()
   const log = await slowLog(clock)
   const world = { isDown, attempts: 0, accepted: [], bytes: 0, shown: 0 }
   const send = async (_, bytes, { sequence }) => {

@@ -29,7 +29,8 @@ async function node() {
 
 it('stores each entry once, before any of its callers continues', async () => {
   const { start, storedAfter } = await node()
-  const [spooled, series] = [await start(), announced([1, 2])]
+  const spooled = await start()
+  const series = announced([1, 2])
   void spooled.save(0, 7, series, false)
   expect(await storedAfter(spooled.save(0, 7, series, false), 0, 7)).toEqual([1, 2])
   expect(await storedAfter(spooled.save(0, 7, announced([3], series), true), 0, 7)).toEqual([1, 2, 3])
@@ -40,7 +41,8 @@ it.each([
   ['tooBig', [2]],
 ])('after a write that ends as %s, has the entries %j in order', async (kind, expected) => {
   const { log, start, storedAfter } = await node()
-  const [spooled, series] = [await start(), announced([1])]
+  const spooled = await start()
+  const series = announced([1])
   log.refusal = { kind }
   expect(await storedAfter(spooled.save(0, 7, series, false), 0, 7)).toBeUndefined()
   log.refusal = null
@@ -64,7 +66,8 @@ it.each([
 
 it('stores the later entries again when it removes those that were merged', async () => {
   const { start, storedAfter } = await node()
-  const [spooled, series] = [await start(), announced([1, 2, 3])]
+  const spooled = await start()
+  const series = announced([1, 2, 3])
   await storedAfter(spooled.save(0, 7, series, true), 0, 7)
   await storedAfter(spooled.save(0, 7, { entries: [...announced([2]).entries, series.entries[2]] }, true), 0, 7)
   expect(sequencesOf((await start()).earlier(0, 7))).toEqual([2, 3])

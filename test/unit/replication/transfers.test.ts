@@ -30,7 +30,8 @@ it('keeps a block that it reuses, although the old replica compacts it away duri
 })
 
 it('removes a transfer that nobody reads', async () => {
-  const [disk, clock] = [simulatedDisk(seededRng(1)), simulatedClock()]
+  const disk = simulatedDisk(seededRng(1))
+  const clock = simulatedClock()
   const workers = { receivedTo: () => 0, requestOwner: async () => [] }
   const replicas = { isInUse: () => true }
   const responder = new PeerResponder({ workers, replicas, disk, clock, random: simulatedRandom(1), dataDirectory: '/data' })

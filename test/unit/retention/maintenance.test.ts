@@ -9,7 +9,8 @@ import { importKey } from '../../../src/storage/worker/block-owners.ts'
 import { newCompaction, noStats } from '../../../src/tsdb/block/meta.ts'
 import { wholeUlid } from '../../../src/tsdb/compact/whole-blocks.ts'
 
-const [minute, hour] = [60_000, 3_600_000]
+const minute = 60_000
+const hour = 3_600_000
 
 function block(from, to, shard = 0) {
   const ulid = `${from}-${to}${shard === 0 ? '' : `/${shard}`}`

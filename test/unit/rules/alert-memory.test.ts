@@ -83,7 +83,8 @@ it('leaves room for other tenants and other rules, and returns it when groups en
   const memory = new AlertMemory(totalBytes)
   const careless = Array.from({ length: 8 }, () => rigOf(listing(200), memory))
   await Promise.all(careless.map((rig) => rig.evaluate(pods(200))))
-  const [own, other] = [rigOf({}, memory), rigOf({}, memory, 'bank')]
+  const own = rigOf({}, memory)
+  const other = rigOf({}, memory, 'bank')
   expect([(await own.evaluate(pods(10))).health, (await other.evaluate(pods(50))).health]).toEqual(['ok', 'ok'])
   for (const { group } of [...careless, own, other]) group.close()
   expect(memory.open().roomBytes()).toBe(totalBytes / 2)

@@ -3,12 +3,16 @@ import { duplicateText } from '../../../src/promql/vector.ts'
 import { onDuplicates, withRetries } from '../../../src/rules/retries.ts'
 
 it('waits for duplicates to end, unless that has not helped the last time', async () => {
-  let [nowMs, failsForMs, message] = [0, 0, '']
+  let nowMs = 0
+  let failsForMs = 0
+  let message = ''
   let timeMs = 0
   const inner = async () => (nowMs < failsForMs ? Promise.reject(new Error(message)) : 'ok')
   const query = withRetries(inner, onDuplicates, { monotonicMs: () => nowMs, sleep: async (ms) => void (nowMs += ms) })
   const check = async (forMs: number, text = duplicateText) => {
-    ;[nowMs, failsForMs, message] = [0, forMs, text]
+    nowMs = 0
+    failsForMs = forMs
+    message = text
     return `${await query('a * b', (timeMs += 15_000), new AbortController().signal).catch(() => 'fails')} after ${nowMs}`
   }
   expect(await check(100, 'query timed out')).toBe('fails after 0')

@@ -17,13 +17,12 @@ import { memoryRuleStore, RecordingAppender, vectorOf } from '../../support/rule
 const minute = 60_000
 const startMs = 1000 * minute
 const at = (minutes) => startMs + minutes * minute
-const [one, none] = [vectorOf([{ a: '1' }, 1]), vectorOf()]
+const one = vectorOf([{ a: '1' }, 1])
+const none = vectorOf()
 const partial = { ...none, lacks: ['shard down'] }
-const [unavailable, canceled, broken] = [
-  new PromhiveError('UNAVAILABLE', 'away'),
-  new PromhiveError('QUERY_CANCELED', 'canceled'),
-  new Error('broken'),
-]
+const unavailable = new PromhiveError('UNAVAILABLE', 'away')
+const canceled = new PromhiveError('QUERY_CANCELED', 'canceled')
+const broken = new Error('broken')
 const alert = { kind: 'alert', name: 'A', expr: 'x', forMs: 0, keepFiringForMs: 0, labels: [], annotations: [] }
 const heartbeat = { ...alert, name: 'H', expr: 'vector(1)' }
 const record = { kind: 'record', name: 'r', expr: 'x', labels: [] }

@@ -32,7 +32,8 @@ describe('queries', () => {
     }
     return { rules, run }
   }
-  const [alone, dependent] = [{ canBatch: false }, { lastDependency: 0 }]
+  const alone = { canBatch: false }
+  const dependent = { lastDependency: 0 }
 
   // A bar is a wait for the earlier writes
   it.each([
@@ -127,7 +128,8 @@ describe('waits for the disk', () => {
 
 describe('written series', () => {
   function start(...limits) {
-    const [set, appender] = [new WrittenSeriesSet(...limits), new RecordingAppender()]
+    const set = new WrittenSeriesSet(...limits)
+    const appender = new RecordingAppender()
     const write = (names, timeMs = 1, histograms = null) =>
       set.write({ ...vectorOf(...Array.from(names, (name) => [{ n: name }, 1])), histograms }, timeMs, appender)
     return { set, appender, write, open: vi.spyOn(appender, 'open'), append: vi.spyOn(appender, 'append') }

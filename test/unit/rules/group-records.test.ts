@@ -134,7 +134,8 @@ describe('loading', () => {
     [240_001, 'b'],
   ])('a node that was frozen for %i ms merges its alerts with the record, unless they are outdated', async (frozenMs, want) => {
     const hive = hiveOf()
-    const [frozen, other] = [hive.open(), hive.open()]
+    const frozen = hive.open()
+    const other = hive.open()
     await frozen.evaluate('a')
     hive.nowMs += frozenMs
     await other.rule.alerting.evaluate(vectorOf([{ job: 'b' }, 0]), { timeMs: hive.nowMs, limit: 0 })
@@ -145,7 +146,8 @@ describe('loading', () => {
 
   it('a rule that has found alerts before its first record arrives writes both', async () => {
     const hive = hiveOf()
-    const [first, second] = [hive.open(), hive.open()]
+    const first = hive.open()
+    const second = hive.open()
     await second.rule.alerting.evaluate(vectorOf([{ job: 'b' }, 0]), { timeMs: startMs, limit: 0 })
     await first.evaluate('a')
     expect(await second.evaluate('ab')).toEqual(['ba'])
@@ -153,7 +155,8 @@ describe('loading', () => {
 
   it('a rule that has loaded the records of two nodes writes the alerts of both', async () => {
     const hive = hiveOf()
-    const [first, second] = [hive.open(), hive.open()]
+    const first = hive.open()
+    const second = hive.open()
     await first.evaluate('a')
     const third = hive.open()
     await second.rule.alerting.evaluate(vectorOf([{ job: 'b' }, 0]), { timeMs: startMs, limit: 0 })

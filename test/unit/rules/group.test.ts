@@ -95,7 +95,8 @@ it('a recording rule that cannot store its result resolves no alert that reads i
 it('shows a warm-up while it lasts', async () => {
   const rig = rigOf([alert])
   await rig.evaluate(one)
-  const [endMs, untilMs] = [rig.startMs + 1.5 * minute, rig.startMs + 2.5 * minute]
+  const endMs = rig.startMs + 1.5 * minute
+  const untilMs = rig.startMs + 2.5 * minute
   rig.environment.warmUpAt = (timeMs) => (timeMs < untilMs ? { downtime: { endMs }, untilMs } : null)
   await rig.evaluate(none)
   expect(rig.group.status()).toMatchObject({ warmUpUntilMs: untilMs, rules: [{ state: 'firing' }] })

@@ -29,7 +29,9 @@ const groupOf = (more = {}) => ({
 const startMs = 1.7e12 + groupPhaseMs('f', 'g', 10_000) - 1_000
 
 function start({ isHive = false, ...deps } = {}) {
-  const [clock, metrics, listeners] = [simulatedClock(startMs), new MetricsRegistry(), new Set()]
+  const clock = simulatedClock(startMs)
+  const metrics = new MetricsRegistry()
+  const listeners = new Set()
   const rig = { clock, listeners, queryMs: 0, isOwn: true, store: memoryRuleStore(), appender: new RecordingAppender(), send: vi.fn() }
   const query = vi.fn(() => clock.sleep(rig.queryMs).then(() => ({ ...vectorOf([{}, 1]), cost: 100, canBatch: true })))
   const selectLast = vi.fn(async () => ({ ...vectorOf(), times: [] }))

@@ -84,7 +84,8 @@ it('leaves out saved groups that are invalid or cannot be restricted, and tells 
 })
 
 it.each(['shop', '{{ 1 }}'])('a group of the tenant %s reads, writes and restores only its own', async (tenant) => {
-  const [reads, appender] = [[], new RecordingAppender()]
+  const reads = []
+  const appender = new RecordingAppender()
   const group = new GroupState({ ...(await complete({})).groups[0], owner: ['team', tenant] }, 1_000, true, {
     query: async (_expr, _timeMs, _signal, _origin, scope) => (reads.push(scope), vectorOf([{ team: 'bank' }, 1])),
     selectLast: async (...request) => (reads.push(request[4]), { labels: [], times: new Float64Array(0), values: new Float64Array(0) }),

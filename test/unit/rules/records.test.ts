@@ -99,7 +99,8 @@ describe('after a reload', () => {
 
 describe('between nodes', () => {
   it('a rule has one record, whichever node begins it', () => {
-    const [here, there] = [nodeOf(), nodeOf()]
+    const here = nodeOf()
+    const there = nodeOf()
     for (const { records } of [here, there]) records.configure([rule('g1')])
     here.records.write(rule('g1'), null, record(1))
     there.records.write(rule('g1'), null, record(2))
@@ -121,7 +122,8 @@ describe('between nodes', () => {
     [4, 3, false],
   ])('the higher version wins, and then the higher bytes: %i, %i', (version, byte, wins) => {
     const { records } = nodeOf()
-    const [known, other] = [entry('g1', 7, 5, Uint8Array.of(2)), entry('g1', 7, version, Uint8Array.of(byte))]
+    const known = entry('g1', 7, 5, Uint8Array.of(2))
+    const other = entry('g1', 7, version, Uint8Array.of(byte))
     expect([records.merge(known), records.merge(other)]).toEqual([true, wins])
     expect(records.find(rule('g1'), 7)).toBe(wins ? other : known)
   })
@@ -231,7 +233,8 @@ describe('when the record of the other side of a partition wins', () => {
     { name: 'a later resolution stays', winner: record(2_000, { alerts: [resolvedAt(1_500)] }), states: ['inactive'] },
     { name: 'an alert that has expired is left out', winner: record(241_000), states: [] },
   ])('$name', ({ winner, states }) => {
-    const [loser, other] = [nodeOf(), nodeOf()]
+    const loser = nodeOf()
+    const other = nodeOf()
     loser.records.write(rule('g1'), 1, record(1_000, { alerts: [firing] }))
     loser.records.merge(other.records.write(rule('g1'), 1, winner))
     for (const sent of loser.sent) other.records.merge(sent)

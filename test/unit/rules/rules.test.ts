@@ -226,7 +226,8 @@ it('expands annotations, asks queries, and says where a template is at fault', a
 })
 
 it('keeps its alerts as they are if the end of the group cancels the query of a template', async () => {
-  const [rule, abort] = [alert({ annotations: ['a', '{{ query "up" | first | value }}'] }), new AbortController()]
+  const rule = alert({ annotations: ['a', '{{ query "up" | first | value }}'] })
+  const abort = new AbortController()
   await rule.evaluate(vectorOf([{}, 1]), evaluation(0, { query: async () => vectorOf([{}, 42]) }))
   const query = async () => (abort.abort(), Promise.reject(new Error('query was canceled')))
   await expect(rule.evaluate(vectorOf([{}, 1]), evaluation(minute, { query, signal: abort.signal }))).rejects.toThrow('canceled')

@@ -21,7 +21,9 @@ afterEach(() => void vi.restoreAllMocks())
 
 /** By default, the first round is at 12 s, rounds are 1 s apart, and a selector is checked once in 15 s. */
 function start(group, { others = [], intervalMs = 100, readsRemote = false, diagnoses = false } = {}) {
-  const [clock, metrics, lines] = [simulatedClock(0), new MetricsRegistry(), []]
+  const clock = simulatedClock(0)
+  const metrics = new MetricsRegistry()
+  const lines = []
   const finding = vi.spyOn(SelectorWatch.prototype, 'finding').mockReturnValue(null)
   const check = vi.spyOn(SelectorWatch.prototype, 'check').mockImplementation(async function (_, nowMs, periodMs) {
     this.dueMs = nowMs + periodMs

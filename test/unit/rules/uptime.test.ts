@@ -121,7 +121,8 @@ function node() {
 }
 
 it('a downtime of one node is none if another one has worked meanwhile', () => {
-  const [a, b] = [node(), node()]
+  const a = node()
+  const b = node()
   a.work(10, 20)
   a.work(60, 70)
   expect([a.downtimes(), a.uptime.downMs(30_000, 65_000)]).toEqual([['-Infinity..10', '20..60'], 30_000])
@@ -131,7 +132,8 @@ it('a downtime of one node is none if another one has worked meanwhile', () => {
 })
 
 it('a start after the clock was set back still follows a downtime', () => {
-  const [before, after] = [node(), node()]
+  const before = node()
+  const after = node()
   before.work(10, 700)
   after.time.wall = 100
   after.uptime.load(before.uptime.entry(false))

@@ -330,7 +330,8 @@ it('property: one body that changes a little each time', () => {
           else if (kind === 'value') lines[at % Math.max(1, lines.length)] = text
           else if (kind === 'move') lines.splice(to, 0, ...lines.splice(at, 20))
           else if (lines.length > 1) {
-            const [i, j] = [at % lines.length, to % lines.length]
+            const i = at % lines.length
+            const j = to % lines.length
             ;[lines[i], lines[j]] = [lines[j]!, lines[i]!]
           }
         }

@@ -66,7 +66,9 @@ const values = (from: number, name: string) =>
     .map(({ value }) => value)
 
 it('lets other scrapes through, small ones at once and large ones after it', async () => {
-  const [one, two, small] = [target('one'), target('two'), target('small')]
+  const one = target('one')
+  const two = target('two')
+  const small = target('small')
   one.state.body = body('a', 3000, 1)
   two.state.body = body('b', 3000, 2)
   small.state.body = body('c', 10, 3)

@@ -66,7 +66,8 @@ it.each([
 })
 
 it('serves a backup in pieces for as long as it is read', async () => {
-  const [disk, clock] = [simulatedDisk(seededRng(1)), simulatedClock()]
+  const disk = simulatedDisk(seededRng(1))
+  const clock = simulatedClock()
   const sizes = { same: backupPieceBytes, larger: backupPieceBytes + 1 }
   const snapshotTo = (directory) => {
     disk.makeDirectory(`${directory}/B`)
@@ -107,7 +108,8 @@ it('fails a snapshot during which a shard has moved', async () => {
 it('backs up without a node that fails, unless no other has its shards', async () => {
   const nodes = ['a', 'b'].map((name, number) => ({ name, number, state: 'member' }))
   const membership = { number: 0, isAlive: () => true, table: { nodes, rows: [{ ready: [0, 1] }] } }
-  const [works, fails] = [() => Promise.resolve([]), () => Promise.reject(new Error('disk full'))]
+  const works = () => Promise.resolve([])
+  const fails = () => Promise.reject(new Error('disk full'))
   const run = (own, request, kind = 'startBackup') => orderOthers({ kind, name: 'n' }, undefined, membership, { request }, own())
   expect((await run(works, fails)).get('b')).toEqual(new Error('disk full'))
   expect((await run(fails, works)).get('b')).toEqual([])

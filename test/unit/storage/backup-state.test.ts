@@ -46,7 +46,8 @@ it.each([
   [90, true],
 ])('after a restore %d minutes later, alerts that still fire are due again: %s', async (minutes, isDue) => {
   const disk = simulatedDisk(seededRng(1))
-  const [takenMs, firing] = [1.7e12, BigUint64Array.of(7n)]
+  const takenMs = 1.7e12
+  const firing = BigUint64Array.of(7n)
   const sent = {
     groupKey: 'g',
     receiver: { groupName: 'r', integration: 'webhook', index: 0 },
@@ -67,9 +68,12 @@ it.each([
   [30, ['ann', 'test']],
   [90, ['test']],
 ])('after a restore %d minutes later, the silences of %j are active', async (minutes, authors) => {
-  const [disk, clock] = [simulatedDisk(seededRng(1)), simulatedClock(1.7e12)]
-  const [alert, endsAtMs] = [{ identity: new AlertIdentity(['alertname', 'Down']), latestStartMs: 0 }, 1.8e12]
-  const [original, restored] = [openSilences(clock), openSilences(clock)]
+  const disk = simulatedDisk(seededRng(1))
+  const clock = simulatedClock(1.7e12)
+  const alert = { identity: new AlertIdentity(['alertname', 'Down']), latestStartMs: 0 }
+  const endsAtMs = 1.8e12
+  const original = openSilences(clock)
+  const restored = openSilences(clock)
   await original.set(acknowledgementDraft(alert, { name: 'ann', note: '', endsAtMs }))
   await original.set(draft(clock, { endsAtMs }))
   for (const path of ['/0/alertmanager', '/backup']) disk.makeDirectory(path)
@@ -83,7 +87,8 @@ it.each([
 
 /** The state of a node that has received only these changes: the time, the kind of change, the job, and the name of a metric. */
 function pushedTo(node, changes) {
-  const [store, versions] = [new PushStore(() => null, true), new Map()]
+  const store = new PushStore(() => null, true)
+  const versions = new Map()
   for (const [timeMs, kind, job, name] of changes) {
     const labels = new Map([['job', job]])
     if (kind === 'deleted') store.delete(labels)

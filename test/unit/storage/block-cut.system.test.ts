@@ -31,7 +31,8 @@ function shardWithSamples(hasLate) {
   disk.makeDirectory('/data')
   const head = new Head(new ChunkStore(disk, () => '/data', Infinity), { samplesPerChunk: 10, chunkRangeMs })
   const shard = new Shard(0, head, new ExemplarRing(0), silentLogger)
-  const [blocks, wanted] = [new Map(), new Map()]
+  const blocks = new Map()
+  const wanted = new Map()
   const apply = (fill) => {
     const builder = new WriteBatchBuilder()
     fill(builder)

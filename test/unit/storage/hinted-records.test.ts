@@ -69,7 +69,8 @@ function read(main, parts) {
 
 it('prefers stored samples to hints, and applies deletions to hints', () => {
   const disk = simulatedDisk(seededRng(1))
-  const [block, main] = [shardOf(disk), shardOf(disk)]
+  const block = shardOf(disk)
+  const main = shardOf(disk)
   applyFromLog(block, { publisher: 2 ** 32, sequence: 1, bytes: recordOf([10], 1) })
   // The second sample is late
   applyFromLog(main, { publisher: 2 ** 32, sequence: 1, bytes: recordOf([30, 20], 1) })

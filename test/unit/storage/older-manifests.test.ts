@@ -3,7 +3,9 @@ import { deletionsFor } from '../../../src/storage/shared/ledger.ts'
 import { olderFields, withLedger } from '../../../src/storage/shared/older-manifests.ts'
 
 it('the losses in a manifest of release 0.3 keep exactly their deletions, and get later ones', () => {
-  const [collected, naming, later] = [{ startMs: 1 }, { startMs: 2, imports: ['key'], offset: 0 }, { startMs: 3 }]
+  const collected = { startMs: 1 }
+  const naming = { startMs: 2, imports: ['key'], offset: 0 }
+  const later = { startMs: 3 }
   const read = withLedger({
     losses: [
       { id: 'block', deletions: [collected] },

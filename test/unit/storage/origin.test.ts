@@ -14,7 +14,8 @@ const labels = ['site', 'a']
 const deletions = [{ id: 'd', matchers: [] }]
 
 function start({ identity, origin }) {
-  const [disk, lines] = [simulatedDisk(seededRng(1)), []]
+  const disk = simulatedDisk(seededRng(1))
+  const lines = []
   const logger = loggerInto(lines)
   makeDurableDirectory(disk, origin ? '/data' : history)
   if (identity) writeIdentityFile(disk, history, { ...noIdentity, ...identity })
@@ -91,7 +92,8 @@ it.each([
 })
 
 it.each([undefined, {}])('does not wait for the log with the origin %j', async (origin) => {
-  const [files, barrier] = [start({ origin }), vi.fn()]
+  const files = start({ origin })
+  const barrier = vi.fn()
   await inheritDeletions(files, { barrier }, files.logger)
   expect(barrier).not.toHaveBeenCalled()
 })

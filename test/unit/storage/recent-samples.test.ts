@@ -57,7 +57,8 @@ it.each([
 })
 
 it.each([1, 64, 65, 192, 193, 2_000])('the caps of %i series equal a Map', (count) => {
-  const [caps, expected] = [new SeriesCaps(count), new Map()]
+  const caps = new SeriesCaps(count)
+  const expected = new Map()
   for (let i = 0; i < count / 2; i++) for (const one of [caps, expected]) one.set(count - 1 - ((i * 131) % count), i)
   const all = Array.from({ length: count + 200 }, (_, series) => series)
   expect(all.map((series) => caps.get(series))).toEqual(all.map((series) => expected.get(series) ?? Infinity))

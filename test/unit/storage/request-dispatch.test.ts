@@ -13,7 +13,8 @@ it.each([
   pool.open(2, priorities.rule, 0)
   const reservations = { first: 1, second: 1, status: 0, third: 1, rule: 2 }
   const port = Object.entries(reservations).map(([body, reservation], id) => ({ id, op: 'work', body, reservation, shards: null, slot: 0 }))
-  const [turns, order] = [[], []]
+  const turns = []
+  const order = []
   let nowMs = 0
   const work = (name) => ((nowMs += requestMs), { body: order.push(name) })
   const dispatcher = new RequestDispatcher({

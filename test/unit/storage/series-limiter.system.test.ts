@@ -54,7 +54,8 @@ class Replica {
   }
   /** Returns the refs of the refused samples. */
   apply(record, publisher = 1) {
-    const [refusals, refs] = [[], []]
+    const refusals = []
+    const refs = []
     const offset = this.shard.applied + 1
     this.shard.apply(offset, publisher, offset, record, new Float64Array(countsLength), refusals)
     readRefusals(Uint32Array.from(refusals), (_, reason, why) => refs.push(reason === overLimit ? why().limited.ref : `outcome ${reason}`))
@@ -88,8 +89,10 @@ it.each([1, 2, 3])('limits of labels refuse what a plain model does, seed %d', (
   const rng = seededRng(seed)
   const replica = new Replica()
   const limits = { seriesMax: 70, labels: [{ by: 'job', seriesMax: 12, except: [['j0', 40], ['j1', 0]], isEnforced: true }] } // prettier-ignore
-  const [refs, lastMs] = [new Map(), new Map()]
-  let [newestMs, refused] = [-Infinity, 0]
+  const refs = new Map()
+  const lastMs = new Map()
+  let newestMs = -Infinity
+  let refused = 0
   history(rng, limits, (record, { timeMs, opened, sampled, released }) => {
     const fromMs = Math.floor(newestMs / (5 * minute)) * 5 * minute - 60 * minute
     for (const [ref, job, id] of opened) {
@@ -110,7 +113,9 @@ it.each([1, 2, 3])('limits of labels refuse what a plain model does, seed %d', (
 
 it.each([1, 2, 3])('all replicas refuse the same series for lack of memory, seed %d', (seed) => {
   const rng = seededRng(seed)
-  const [uncut, prompt, restless] = [new Replica(), new Replica(), new Replica()]
+  const uncut = new Replica()
+  const prompt = new Replica()
+  const restless = new Replica()
   let refused = 0
   history(rng, { headBytesMax: 50_000 }, (record) => {
     const expected = uncut.apply(record)
@@ -154,7 +159,8 @@ it.each([1, 2])('so they do if series return with samples from before their reti
   const replicas = [new Replica(), new Replica(), new Replica()]
   const [, prompt, restless] = replicas
   const builder = new WriteBatchBuilder()
-  const [open, ended] = [new Map(), []]
+  const open = new Map()
+  const ended = []
   for (let step = 0, timeMs = chunkRangeMs; step < 150; step++, timeMs += 5_000) {
     const isOld = ended.length > 0 && rng.chance(0.4)
     const id = isOld ? ended.at(-1 - rng.below(Math.min(10, ended.length))) : step

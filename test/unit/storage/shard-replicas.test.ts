@@ -49,7 +49,8 @@ function check(script: string, { windowMs = 0, isHistogram = false } = {}) {
       shard.restore(restoreSnapshot(shard.head, file.written()))
       return shard.head.index()
     }
-    const [ref, timeMs] = ['ab'.indexOf(word[0]), Number(word.slice(1)) * 1000]
+    const ref = 'ab'.indexOf(word[0])
+    const timeMs = Number(word.slice(1)) * 1000
     if (word[1] === '=') return announce(ref, 0)
     if (isHistogram) builder.addHistogram({ ref, timeMs, startTimeMs: 0, histogram: { ...staleHistogram, sum: ref } })
     else builder.add(ref, timeMs, ref)

@@ -110,7 +110,8 @@ it('a steady load keeps the workers that it needs, with a reserve', () => {
 
 it('the load counts each busy worker once, and a task that is still running', async () => {
   const clock = simulatedClock(0)
-  const [load, windows] = [new WorkerLoad(clock), []]
+  const load = new WorkerLoad(clock)
+  const windows = []
   load.listen(() => 2 * clock.monotonicMs(), (window) => windows.push(window)) // prettier-ignore
   const [endLong, ...endShort] = [load.begin(0, 'query'), load.begin(0, 'query'), load.begin(1, 'records')]
   await clock.advance(loadWindowMs / 2)

@@ -14,7 +14,8 @@ const noBuckets = { positiveSpans: [], negativeSpans: [], positiveBuckets: new F
 const emptyHistogram = { ...noBuckets, isFloat: false, schema: 0, zeroThreshold: 1, sum: 0, customBounds: null, counterReset: 0 }
 
 function contentOf(set) {
-  const [ids, columns] = [new LabelIds(), new SampleColumns(1)]
+  const ids = new LabelIds()
+  const columns = new SampleColumns(1)
   const readIds = set.idReader(ids)
   return Array.from({ length: set.length }, (_, index) => {
     const list = new IdList()

@@ -35,7 +35,8 @@ it('the ports of a trial pass on only reads of targets, and writes to its direct
     openLineFile: reached,
     openKafka: reached,
   }
-  const [server, alertmanager] = [confinedServer(real, '/own'), confinedAlertmanager(real, '/own')]
+  const server = confinedServer(real, '/own')
+  const alertmanager = confinedAlertmanager(real, '/own')
   const send = (http, method) => http.client({}).request({ method })
   const refused = (call) => expect(call).rejects.toThrow('this is a trial')
   for (const { http, disk, sockets, openLineFile } of [server, alertmanager]) {

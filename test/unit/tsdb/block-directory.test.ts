@@ -137,7 +137,8 @@ it.each([
 })
 
 it('names a foreign block by its content, also if a crash interrupts the renaming', async () => {
-  const [own, other] = [start(), start()]
+  const own = start()
+  const other = start()
   own.write(a)
   other.write(a, {}, 2)
   const crashed = await crashesDuring(own.disk, () => makeBlockForeign(own.disk, '/data', a))

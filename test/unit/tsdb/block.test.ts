@@ -145,7 +145,8 @@ describe('a block', () => {
       { labels: { a: 'b' }, samples: [[0, 1]] },
       { labels: { a: 'c' }, samples: [[5, 1]] },
     ]
-    const [one, two] = [new MemoryDisk(), new MemoryDisk()]
+    const one = new MemoryDisk()
+    const two = new MemoryDisk()
     writeBlock(one, '/data', rows, { shard: { shard: 3, generation: 1 } })
     writeBlock(two, '/data', rows, { shard: { shard: 3, generation: 1 } })
     expect(two.files).toEqual(one.files)

@@ -13,12 +13,14 @@ const aroundPowers = Array.from({ length: 50 }, (_, n) => [-1, 0, 1].flatMap((by
 const values = Float64Array.from([...aroundPowers, ...Array.from({ length: 4200 }, (_, i) => i - 2100), 0, 1, 0])
 
 it.each([0, 1, 2, 3, 4, 5, 6, 7])('varbit numbers from bit %i on', (start) => {
-  const [single, run] = [new BitWriter(0), new BitWriter(0)]
+  const single = new BitWriter(0)
+  const run = new BitWriter(0)
   for (const writer of [single, run]) writer.put(0xff, start)
   for (const value of values) putVarbitInt(single, value)
   putVarbitInts(run, values, values.length)
   expect(Buffer.compare(run.written(), single.written())).toBe(0)
-  const [reader, sums] = [new BitReader(), new Float64Array(values.length + 8)]
+  const reader = new BitReader()
+  const sums = new Float64Array(values.length + 8)
   reader.reset(single.written(), 0)
   reader.position = start
   expect(values.map(() => readVarbitInt(reader)).join()).toBe(values.join())
@@ -30,7 +32,8 @@ it.each([0, 1, 2, 3, 4, 5, 6, 7])('varbit numbers from bit %i on', (start) => {
 it('packed runs of any width', () => {
   const runs = [[], ...aroundPowers.map((value) => [1, value, -1, value]), [0.5, 1]].map((run) => Float64Array.from(run))
   for (const run of [...runs, values]) {
-    const [packed, read] = [new PackedNumbers(), new Float64Array(run.length)]
+    const packed = new PackedNumbers()
+    const read = new Float64Array(run.length)
     packed.reserve(run.length + 1)
     packed.putAll(run, 0, run.length)
     packed.view = new DataView(packed.view.buffer, 0, packed.at)
@@ -52,7 +55,8 @@ it('scraped deltas, packed or not', () => {
 })
 
 it.each([100, reusedBucketsMax, reusedBucketsMax * 10])('%i reused buckets of a series do not overlap', (total) => {
-  const [rng, buckets] = [seededRng(total), new ReusedBuckets()]
+  const rng = seededRng(total)
+  const buckets = new ReusedBuckets()
   for (let series = 0; series < 6; series++) {
     buckets.reset()
     const taken = Array.from({ length: Math.ceil(total / 32) }, (_, i) => buckets.take(series < 2 ? 32 : 31 + rng.below(3)).fill(i))

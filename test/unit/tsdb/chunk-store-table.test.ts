@@ -75,7 +75,8 @@ it.each(['add', 'restore', 'restoreAll'])('%s grows all columns', (method) => {
   for (const length of [1, 2]) before.add(0, length)
   before.save(0)
   const { store } = start(before.disk)
-  const [segment, last] = [store.adopt(0, 0, 32), store.places.length]
+  const segment = store.adopt(0, 0, 32)
+  const last = store.places.length
   for (let i = 0; i < last; i++) store.restore(segment, 0, 0, 0, 0)
   const newest = new Uint32Array(2)
   if (method === 'add') newest[1] = store.add(0, 2, Buffer.from('ab'), 100, 105, 7, 3)

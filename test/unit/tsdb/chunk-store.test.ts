@@ -34,7 +34,8 @@ function filled(segmentBytes, segments) {
   const rng = seededRng(2)
   const disk = simulatedDisk(rng.fork())
   const seen = { bytesRead: 0, openFiles: 0, syncs: 0, failsSync: false, problems: [] }
-  const [open, read] = [disk.open.bind(disk), disk.read.bind(disk)]
+  const open = disk.open.bind(disk)
+  const read = disk.read.bind(disk)
   const counted = (length) => ((seen.bytesRead += length), length)
   disk.read = (path) => (counted(disk.stat(path).sizeBytes), read(path))
   disk.open = (path, mode) => {

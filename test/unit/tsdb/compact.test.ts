@@ -318,7 +318,8 @@ describe('columns in chunks', () => {
           }
           expect(into.times.subarray(0, into.length)).toEqual(columns.times.subarray(0, columns.length))
           for (let i = 0; i < into.length; i++) {
-            const [got, wanted] = [into.histograms?.[i] ?? null, columns.histograms?.[i] ?? null]
+            const got = into.histograms?.[i] ?? null
+            const wanted = columns.histograms?.[i] ?? null
             expect(got === null ? into.values[i] : essence(got)).toEqual(wanted === null ? columns.values[i] : essence(wanted))
           }
         },

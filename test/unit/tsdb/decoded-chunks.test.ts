@@ -38,7 +38,8 @@ it.each([1, 2, 3, 4, 5, 6])('full chunks, seed %i', (seed) => {
     }
     const { entry, bytes } = live[rng.below(live.length)]!
     const [startMs, endMs] = rng.chance(0.3) ? [-Infinity, Infinity] : [rng.below(1500), rng.below(4000)]
-    const [got, wanted] = [new SampleColumns(4), new SampleColumns()]
+    const got = new SampleColumns(4)
+    const wanted = new SampleColumns()
     got.push(-5, 7)
     wanted.push(-5, 7)
     store.read(entry, startMs, endMs, got)

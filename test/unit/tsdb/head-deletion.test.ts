@@ -28,7 +28,8 @@ it('each series keeps its own floats and histograms, and its open chunk', () => 
   applyNext(shard, { names: ['a', 'b'], samples: [[0, 1, 5], [0, 2, 6], [1, 1, 7], [1, 4, 8]] }) // prettier-ignore
   head.appendHistogram(0, 3, counterOf(Float64Array.of(9)), -Infinity)
   expect(deleteSamples(head, 0, { matchers: [], startMs: 1, endMs: 1 })).toBe(2)
-  const [a, b] = [new SampleColumns(), new SampleColumns()]
+  const a = new SampleColumns()
+  const b = new SampleColumns()
   for (const [series, columns] of [a, b].entries()) readSeries(head, series, 0, 9, columns)
   expect([timesOf(shard), a.values[0], a.histograms[1].count, b.values[0]]).toEqual([{ a: [2, 3], b: [4] }, 6, 9, 8])
   expect(head.chunks.live).toBe(1)

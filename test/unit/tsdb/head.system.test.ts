@@ -82,7 +82,8 @@ describe('head', () => {
   })
 
   it('runs of samples give the same chunks as single samples', () => {
-    const [one, runs] = [newHead(), newHead()]
+    const one = newHead()
+    const runs = newHead()
     const rng = seededRng(5)
     const kinds: ((value: number) => number)[] = [
       (value) => value,
@@ -109,7 +110,8 @@ describe('head', () => {
           for (; i < to; i++) expect(one.append(series, times, bits, i, true)).toBe(outcome.appended)
           expect(runs.openChunk(series)).toEqual(one.openChunk(series))
         }
-        const [a, b] = [new SampleColumns(), new SampleColumns()]
+        const a = new SampleColumns()
+        const b = new SampleColumns()
         readSeries(one, series, -Infinity, Infinity, a)
         readSeries(runs, series, -Infinity, Infinity, b)
         expect(b.bits.subarray(0, length * 2)).toEqual(a.bits.subarray(0, length * 2))
@@ -122,7 +124,8 @@ describe('head', () => {
   })
 
   it('samples of scrapes give the same chunks and outcomes as single samples', () => {
-    const [one, across] = [newHead(), newHead()]
+    const one = newHead()
+    const across = newHead()
     const rng = seededRng(6)
     const odd = [staleNaN, NaN, Infinity, -0, 0, 1, 2 ** -1074]
     const kinds: ((value: number) => number)[] = [
@@ -410,7 +413,8 @@ it.each(['close', 'advance'])('frees the times that views share only when none c
   const head = newHead()
   const series = seriesOf(head, ['__name__', 'a'])
   append(head, series, 20, 1)
-  const [first, second] = [head.views.open(), head.views.open()]
+  const first = head.views.open()
+  const second = head.views.open()
   first.freeze()
   second.freeze()
   const { caps } = first

@@ -54,7 +54,8 @@ const sizes = [[0, 3], [2 ** 15 - 2000, 300], [2 ** 23 - 100, 5], [2 ** 31 - 100
 it.each(Object.keys(kinds).flatMap((kind) => sizes.map((size) => [kind, ...size])))('%s from %d in steps below %d', (kind, from, step) => {
   const rng = seededRng(step)
   const first = { ...counterOf(new Float64Array(10).fill(from)), ...kinds[kind] }
-  const [fast, general] = [new HistogramSlot(), new HistogramSlot()]
+  const fast = new HistogramSlot()
+  const general = new HistogramSlot()
   const contentOf = (slot: HistogramSlot) => JSON.stringify(slot) + Buffer.from(slot.data()).toString('hex')
   let time = 1.7e12
   let chunk = OpenHistogramChunk.start(time, first, null)

@@ -26,7 +26,8 @@ function written(memoryBytes) {
 }
 
 it.each([1000, 60_000])('writes the same index with %i bytes of memory as with enough', (memoryBytes) => {
-  const [small, large] = [written(memoryBytes), written(Infinity)]
+  const small = written(memoryBytes)
+  const large = written(Infinity)
   expect([small.hasSpilled, large.hasSpilled, small.bytes.equals(large.bytes)]).toEqual([true, false, true])
 
   const index = new IndexReader(new PagedFile(small.disk, new PageCache(0), '/block/index'))

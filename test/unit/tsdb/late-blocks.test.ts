@@ -17,7 +17,8 @@ const hour = 3_600_000
 const series = { a: 'b' }
 it.each([1, 2, 3, 4, 5, 6, 7, 8])('late samples with the same time are the same before and after compactions, window %i', (window) => {
   const disk = new MemoryDisk()
-  const [minTime, maxTime] = [window * hour, (window + 1) * hour]
+  const minTime = window * hour
+  const maxTime = (window + 1) * hour
   const late = (offset: number): BlockReader => {
     const ulid = lateBlockUlid(3, minTime, maxTime, offset)
     const compaction = newCompaction(ulid, ['from-out-of-order'])
@@ -28,7 +29,9 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])('late samples with the same time are the same 
     const made = finishSteps(compactBlocks(disk, '/data', blocks))!
     return BlockReader.open(disk, new PageCache(1 << 20), `/data/${made.ulid}`)
   }
-  const [first, second, third] = [late(10), late(20), late(30)]
+  const first = late(10)
+  const second = late(20)
+  const third = late(30)
   const both = compacted(second, first)
   expect([both, third].sort(byRank)).toEqual([third, both])
   expect(readAll(compacted(third, both).select({ matchers: [], startMs: -Infinity, endMs: Infinity }))).toEqual({

@@ -66,7 +66,8 @@ describe('posting lists', () => {
       while (set.size < length) set.add(rng.below(factor * 40))
       return Uint32Array.from(set).sort()
     }
-    const [short, long] = [drawn(20), drawn(20 * factor)]
+    const short = drawn(20)
+    const long = drawn(20 * factor)
     const wanted = short.filter((series) => long.includes(series))
     expect(wanted.length).toBeGreaterThan(0)
     expect(short.subarray(0, intersect(long, short, short))).toEqual(wanted)

@@ -122,7 +122,8 @@ it.each(Array.from({ length: repetitions(40) }, (_, seed) => seed))('seed %i', (
 
 it('a query that begins after a shard was restored sees its samples, although no record has come since an earlier query', () => {
   const newHead = () => new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), { chunkRangeMs: 7_200_000, samplesPerChunk: 120 }) // prettier-ignore
-  const [from, head] = [newHead(), newHead()]
+  const from = newHead()
+  const head = newHead()
   const labels = labelBytes(['a', 'b'])
   appendFloat(from, from.series(labels, 0, labels.length, 0), 1_000, halves(7))
   const state = { shard: 0, applied: 1, minTime: 1_000, maxTime: 1_000, cutUntil: 0, publishers: [], exemplars: [] }

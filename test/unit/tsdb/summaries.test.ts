@@ -129,7 +129,8 @@ it.each(Array.from({ length: repetitions(9) }, (_, seed) => seed))('summaries eq
     for (const func of functions) {
       // The window moves as that of a rule does, with its bounds on samples and next to them
       timeMs += pick(rng, [0, 0, 1, -1, stepMs])
-      const [query, usesStarts] = [`${func}(${range})`, rng.chance(0.5)]
+      const query = `${func}(${range})`
+      const usesStarts = rng.chance(0.5)
       const wanted = answer(query, timeMs, false, usesStarts)
       for (const use of ['first', 'second']) expect(answer(query, timeMs, true, usesStarts), `${query}, ${use} use`).toBe(wanted)
     }

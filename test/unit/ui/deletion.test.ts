@@ -2,7 +2,8 @@
 import { expect, it } from 'vitest'
 import { deletionOf } from '../../../src/ui/pages/storage/deletion.ts'
 
-const [from, until] = ['2026-12-24 15:00', '2026-12-24 16:00']
+const from = '2026-12-24 15:00'
+const until = '2026-12-24 16:00'
 const seconds = (text) => String(new Date(text.replace(' ', 'T')).getTime() / 1000)
 
 it.each([

@@ -63,7 +63,8 @@ it.each([
   expect(selectorsOf(search)).toEqual(expected)
 })
 
-const [hourMs, now] = [3_600_000, Date.parse('2026-01-10T12:00Z')]
+const hourMs = 3_600_000
+const now = Date.parse('2026-01-10T12:00Z')
 
 it.each([
   ['', 'now-24h', 'now'],

@@ -12,7 +12,8 @@ it.each([
   for (let x = 0; x <= width; x += 20)
     for (let y = 0; y <= height; y += 20) {
       const at = tooltipPosition({ x, y }, card, { width, height })
-      const [right, bottom] = [at.x + card.width, at.y + card.height]
+      const right = at.x + card.width
+      const bottom = at.y + card.height
       const covers = x >= at.x && x <= right && y >= at.y && y <= bottom
       if (covers || at.x < 0 || at.y < 0 || right > width || bottom > height) wrong.push({ x, y })
     }

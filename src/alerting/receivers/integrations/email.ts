@@ -121,7 +121,8 @@ function threadHeaders({ threading }: EmailOptions, notification: Notification):
 
 /** The plain form has only the headers that every mail needs. */
 function mailOf(options: EmailOptions, { notification, texts, plain }: Attempt, sentAtMs: number): OutgoingMail {
-  const [from, to] = [texts.fill(options.from), texts.fill(options.to)]
+  const from = texts.fill(options.from)
+  const to = texts.fill(options.to)
   const written = { Subject: '{{ template "email.default.subject" . }}', To: options.to, From: options.from, ...options.headers }
   const headers: (readonly [string, string])[] =
     plain === null

@@ -18,7 +18,8 @@ type MsTeamsV2Options = ValueOf<typeof section>
 export const msteamsv2: Integration<MsTeamsV2Options> = { section, inherit, markup: teamsMarkup, open }
 
 function inherit(entry: MsTeamsV2Options, global: ReceiverGlobals): Partial<MsTeamsV2Options> {
-  const [own, shared] = [entry.http_config, global.http_config]
+  const own = entry.http_config
+  const shared = global.http_config
   // the proxy is the only option of `http_config` that is inherited separately
   return own !== null && shared !== null && own.proxy_url === '' ? { http_config: { ...own, proxy_url: shared.proxy_url } } : {}
 }

@@ -43,7 +43,8 @@ export function callLimiter(
   closing: AbortSignal,
 ): (name: CallName) => Admit {
   const metricsOf = callMetrics(metrics)
-  const [unary, streams] = [new Set<Abort>(), new Set<Abort>()]
+  const unary = new Set<Abort>()
+  const streams = new Set<Abort>()
   closing.addEventListener('abort', () => {
     for (const abort of [...unary, ...streams]) abort('Canceled', 'context canceled')
   })

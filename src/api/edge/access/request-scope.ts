@@ -68,7 +68,8 @@ export class RequestScopes {
     // A form omits invalid pairs and those over its limit, which must never widen a request.
     if (form.problem !== null && /extra_(label|filters)/.test(query)) form.demand()
     if (form.isEmpty) return []
-    const [labels, selectors] = [nonEmpty(form, 'extra_label'), [...nonEmpty(form, 'extra_filters[]'), ...nonEmpty(form, 'extra_filters')]]
+    const labels = nonEmpty(form, 'extra_label')
+    const selectors = [...nonEmpty(form, 'extra_filters[]'), ...nonEmpty(form, 'extra_filters')]
     if ([...labels, ...selectors].join('').length > conditionCharsMax) {
       throw badRequest(`extra_label and extra_filters[] have more than ${conditionCharsMax} characters`)
     }

@@ -33,7 +33,8 @@ export class SignedCookies {
     const found = cookie.split(/; */).find((one) => one.startsWith(start)) ?? ''
     const dot = found.lastIndexOf('.')
     if (dot < 0) return undefined
-    const [given, wanted] = [Buffer.from(found.slice(dot + 1)), Buffer.from(this.#sign(found.slice(0, dot)))]
+    const given = Buffer.from(found.slice(dot + 1))
+    const wanted = Buffer.from(this.#sign(found.slice(0, dot)))
     if (given.length !== wanted.length || !timingSafeEqual(given, wanted)) return undefined
     const text = Buffer.from(found.slice(start.length, dot), 'base64url').toString()
     const { value, untilMs } = JSON.parse(text) as Readonly<{ value: unknown; untilMs: number }>

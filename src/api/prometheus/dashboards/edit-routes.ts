@@ -71,7 +71,8 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
     route('PUT', 'source', change),
     route('DELETE', 'source', change),
     route('GET', 'versions', (editing, request) => {
-      const [address, version] = [addressOf(request), request.form.first('version')]
+      const address = addressOf(request)
+      const version = request.form.first('version')
       return version === ''
         ? success(editing.versions(address))
         : { status: 200, contentType: 'application/json', body: editing.text(address, version) }

@@ -26,7 +26,8 @@ export function diagnosisRoute(edge: EdgeOf<Readonly<{ diagnose: DiagnosisBacken
     serverOnly: true,
     async handler(request) {
       const { form, scope, memory, cancellation } = request
-      const [query, timeMs] = [form.first('query'), timeOr(form, 'time', edge.clock.nowMs())]
+      const query = form.first('query')
+      const timeMs = timeOr(form, 'time', edge.clock.nowMs())
       if (query.length > queryLengthMax) throw invalidParameter('query', `is longer than ${queryLengthMax} characters`)
       memory.reserve(expansionBytes(query))
       return success(await edge.backend.diagnose({ query, timeMs, scope, origin: originOf(edge, request) }, cancellation))

@@ -80,7 +80,8 @@ export function incidentRoutes(
 }
 
 function filterOf(form: Form, language: QueryLanguage): Filter {
-  const [startMs, endMs] = [timeOr(form, 'start', minTimeMs), timeOr(form, 'end', maxTimeMs)]
+  const startMs = timeOr(form, 'start', minTimeMs)
+  const endMs = timeOr(form, 'end', maxTimeMs)
   if (endMs < startMs) throw invalidParameter('end', 'must not be before the start')
   const states = form.all('state').map((text) => {
     const state = incidentStates.find((one) => one === text)

@@ -122,7 +122,8 @@ const saveGroup: Handle = async (ruler, request) => {
 }
 
 const saveRule: Handle = async (ruler, request) => {
-  const [change, position] = [changeOf(request), request.form.first('index')]
+  const change = changeOf(request)
+  const position = request.form.first('index')
   if (position !== '' && (!/^\d+$/.test(position) || typeof change.expected !== 'string' || change.expected === '*'))
     throw badRequest('index must be the position of a rule in the version that If-Match names')
   const { name, version, index } = await ruler.saveRule(change, await textOf(request), position === '' ? null : Number(position))

@@ -233,9 +233,12 @@ function pairRanks({ pairs, postings }: Head): Uint32Array {
 
 /** Compares the labels of two series, like `compareLabels`. */
 function compareSeries({ labelLists }: Head, ranks: Uint32Array, a: number, b: number): number {
-  const [pageA, pageB] = [labelLists.page(a), labelLists.page(b)]
-  const [startA, startB] = [labelLists.start(a), labelLists.start(b)]
-  const [countA, countB] = [pageA[startA]!, pageB[startB]!]
+  const pageA = labelLists.page(a)
+  const pageB = labelLists.page(b)
+  const startA = labelLists.start(a)
+  const startB = labelLists.start(b)
+  const countA = pageA[startA]!
+  const countB = pageB[startB]!
   for (let k = 1; k <= countA && k <= countB; k++) {
     const difference = ranks[pageA[startA + k]!]! - ranks[pageB[startB + k]!]!
     if (difference !== 0) return difference

@@ -15,7 +15,8 @@ import { decisionFiles } from '../../shared/shard-files.ts'
 
 /** Decisions that take more memory than this are written without waiting for a snapshot. */
 const unsavedBytesMax = 512 << 10
-const [recordBytes, runBytes] = [256, 8]
+const recordBytes = 256
+const runBytes = 8
 
 const codec = msgpackCodec()
 

@@ -44,10 +44,12 @@ export function isCovered(
 
 /** Whether a block covers the time of a standby's sample, or ends its series just before. */
 function isInBlocks({ head, blocks }: StoredShard, series: number, timeMs: number): boolean {
-  const [ranges, at] = [coveredRanges.get(head), 3 * series]
+  const ranges = coveredRanges.get(head)
+  const at = 3 * series
   if (ranges !== undefined && ranges[at] === head.hashes[series] && ranges[at + 1]! <= timeMs && timeMs <= ranges[at + 2]!) return true
   const stepMs = head.replicas.stepMs(series)
-  const [startMs, endMs] = [timeMs - standbyWaitMs(stepMs), timeMs + standbyWaitMs(stepMs)]
+  const startMs = timeMs - standbyWaitMs(stepMs)
+  const endMs = timeMs + standbyWaitMs(stepMs)
   const parts = blocks().filter(({ minTime, maxTime }) => minTime <= endMs && maxTime >= startMs)
   if (parts.length === 0) return false
   const labels = head.labels(series)

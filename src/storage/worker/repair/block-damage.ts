@@ -154,7 +154,8 @@ export class BlockDamage {
   #arrivedMs(meta: BlockMeta): number {
     const { disk, clock, setup, manifests, log } = this.#deps
     if (this.#arrivals.has(meta)) return this.#arrivals.get(meta)!
-    const [path, hive] = [`${setup.dataDirectory}/${meta.ulid}/arrival.json`, setup.hive ?? '']
+    const path = `${setup.dataDirectory}/${meta.ulid}/arrival.json`
+    const hive = setup.hive ?? ''
     const stored = readState(disk, path, arrivalFormat)
     const isStored = typeof stored !== 'string' && stored?.hive === hive
     // It follows all known deletions, even if the clock has been set back

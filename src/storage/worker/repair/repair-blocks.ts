@@ -151,7 +151,8 @@ export function* withBlocks<T>(
 function* writeSteps(state: WorkerState, blocks: readonly BlockReader[], request: Extraction, name?: string): Steps {
   const { ports, setup } = state
   const { shard, modulus, span, directory } = request
-  const [minTime, maxTime] = [Math.max(span.startMs, smallest(blocks.map(({ meta }) => meta.minTime))), span.endMs + 1]
+  const minTime = Math.max(span.startMs, smallest(blocks.map(({ meta }) => meta.minTime)))
+  const maxTime = span.endMs + 1
   const ulid = name ?? lateBlockUlid(shard, minTime, maxTime, 0)
   const writer = new BlockWriter(ports.disk, directory, ulid, setup.blockSegmentBytesMax)
   let isFinished = false

@@ -8,7 +8,8 @@ import type { Placed, Section } from '../arrange.ts'
 import styles from './editing-tools.module.css'
 
 /** As in the style sheet. A line includes its gap. */
-const [linePx, gapPx] = [38, 8]
+const linePx = 38
+const gapPx = 8
 /** In narrower windows, the sheet covers the lower half. */
 const sheetBesidePx = 960
 /** Such panels have no room for buttons beside their title. */

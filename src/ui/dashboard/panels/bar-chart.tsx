@@ -56,7 +56,8 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
   const all = useMemo(() => linesOf(groups.items, colors.theme), [groups, colors.theme])
   const { only, choose } = useOnlyLine(all.lines)
   const drawn = useMemo(() => (only === null ? all : linesOf([all.lines[only]!.item], colors.theme)), [all, only])
-  const [{ names }, { lines }] = [groups, drawn]
+  const { names } = groups
+  const { lines } = drawn
   const [pointed, setPointed] = useState<Readonly<{ group: number; pointer: Pointer }> | null>(null)
   useEffect(() => {
     const box = place.current!
@@ -82,7 +83,8 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
     }
     const plot = new uPlot(options, [drawn.times, ...lines.map(({ column }) => column)] as unknown as AlignedData, box)
     plot.over.addEventListener('click', ({ offsetX, offsetY }) => {
-      const [x, y] = [plot.bbox.left + offsetX * devicePixelRatio, plot.bbox.top + offsetY * devicePixelRatio]
+      const x = plot.bbox.left + offsetX * devicePixelRatio
+      const y = plot.bbox.top + offsetY * devicePixelRatio
       const bar = bars.find(({ left, width, base, end }) => x >= left && x <= left + width && (y - base) * (y - end) <= 0)
       if (bar?.line.item.display.links !== undefined)
         latest.current.choose(

@@ -54,7 +54,8 @@ export function drawBars({ ctx }: uPlot, bars: readonly DrawnBar[], colors: Page
     const textWidth = ctx.measureText(text).width
     const isInside = isStacked(line) && byGroup.get(group)!.length > 1
     if ((showValue !== 'always' && textWidth > width) || (isInside && Math.abs(base - end) < textPx * px)) continue
-    const [x, y] = [left + width / 2, isInside ? (base + end) / 2 : Math.min(base, end) - (textPx * px) / 2]
+    const x = left + width / 2
+    const y = isInside ? (base + end) / 2 : Math.min(base, end) - (textPx * px) / 2
     // No colour of text is legible on all bars
     ctx.fillStyle = '#0009'
     if (isInside) ctx.fillRect(x - textWidth / 2 - 3 * px, y - (textPx * px) / 2, textWidth + 6 * px, textPx * px)

@@ -56,7 +56,8 @@ export function compactCellsOf(area: Size, count: number, aspect: number, least:
 export const stackedHeight = (count: number, columns: number, cellPx: number): string =>
   `${Math.ceil(count / columns) * (cellPx + cellGapPx)}px`
 
-const [nameCharacterPx, namePaddingPx] = [6.2, 10]
+const nameCharacterPx = 6.2
+const namePaddingPx = 10
 
 /** Leaves out the middle of a name that is too long for its cell, because names often differ only in their end, such as a port. */
 export function nameWithin(name: string, widthPx: number): string {

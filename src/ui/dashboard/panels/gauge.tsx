@@ -10,7 +10,8 @@ import { lengthOf, ValueText } from './value-text.tsx'
 import type { PanelProps } from './props.ts'
 import { usePageColors } from '../theme-colors.ts'
 
-const [fromDegrees, toDegrees] = [-120, 120]
+const fromDegrees = -120
+const toDegrees = 120
 
 export default function GaugePanel({ panel, answer, linking }: PanelProps) {
   const colors = usePageColors()

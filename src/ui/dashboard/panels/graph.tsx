@@ -57,7 +57,8 @@ export default function GraphPanel({ panel, answer, shown, zoom, marks, linking,
     ]
     // uPlot swallows the click that ends a zoom
     made.over.addEventListener('click', () => {
-      const [line, at] = [lines[near ?? (lines.length === 1 ? 0 : -1)], made.cursor.idx]
+      const line = lines[near ?? (lines.length === 1 ? 0 : -1)]
+      const at = made.cursor.idx
       if (line?.item.display.links === undefined || typeof at !== 'number') return
       latest.current.linking.choose(choiceOf(line.item, line.values[at], { timeMs: Math.round(times[at]! * 1000) }))
     })

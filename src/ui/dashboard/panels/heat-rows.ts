@@ -65,7 +65,8 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
     }))
     return { times: seconds, rows: own, edges: isSorted ? buckets.map(({ edge }) => edge) : [] }
   }
-  let [low, high] = [Infinity, -Infinity]
+  let low = Infinity
+  let high = -Infinity
   for (const column of columns)
     for (const value of column)
       if (typeof value === 'number' && Number.isFinite(value)) [low, high] = [Math.min(low, value), Math.max(high, value)]

@@ -100,12 +100,14 @@ function changeText(values: readonly Cell[]): string {
   return values.length > 0 && Number.isFinite(change) ? `${change > 0 ? '+' : ''}${withUnit(change, 'percent')}` : ''
 }
 
-const [width, height] = [100, 30]
+const width = 100
+const height = 30
 
 function Sparkline({ values, color }: { values: readonly Cell[]; color: string }) {
   const numbers = values.flatMap((value, i) => (typeof value === 'number' && Number.isFinite(value) ? [[i, value] as const] : []))
   if (numbers.length < 2) return null
-  let [low, high] = [Infinity, -Infinity]
+  let low = Infinity
+  let high = -Infinity
   for (const [, value] of numbers) [low, high] = [Math.min(low, value), Math.max(high, value)]
   const y = (value: number): number => (high === low ? height / 2 : height - 5 - ((value - low) / (high - low)) * (height - 7))
   const x = (i: number): string => ((i / (values.length - 1)) * width).toFixed(1)

@@ -10,7 +10,8 @@ export function drawThresholds(plot: uPlot, lines: readonly Line[], colors: Page
   const { thresholds, thresholdsStyle = '' } = line.item.display
   const { ctx, bbox } = plot
   const scale = plot.scales[line.scale]
-  const [min, max] = [scale?.min ?? 0, scale?.max ?? 0]
+  const min = scale?.min ?? 0
+  const max = scale?.max ?? 0
   const yOf = (value: number): number => plot.valToPos(Math.max(min, Math.min(max, value)), line.scale, true)
   const steps = (thresholds?.steps ?? []).map(({ value, color }, i) => ({
     // The first step is the base, whatever its value
@@ -21,7 +22,8 @@ export function drawThresholds(plot: uPlot, lines: readonly Line[], colors: Page
   ctx.lineWidth = devicePixelRatio
   ctx.setLineDash([6 * devicePixelRatio, 4 * devicePixelRatio])
   for (const [i, { from, color }] of steps.entries()) {
-    const [bottom, top] = [yOf(from), yOf(steps[i + 1]?.from ?? Infinity)]
+    const bottom = yOf(from)
+    const top = yOf(steps[i + 1]?.from ?? Infinity)
     if (thresholdsStyle.includes('area') && color !== '') {
       ctx.globalAlpha = 0.12
       ctx.fillStyle = color

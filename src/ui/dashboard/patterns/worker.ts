@@ -23,7 +23,8 @@ export async function runAll(jobs: readonly Job[]): Promise<readonly (Outcome | 
 function runSome(jobs: readonly Job[], done: (outcome: Outcome) => void): Promise<void> {
   return new Promise((resolve) => {
     const worker = new Worker(import.meta.url, { type: 'module' })
-    let [count, timer] = [0, 0]
+    let count = 0
+    let timer = 0
     const end = (): void => {
       window.clearTimeout(timer)
       worker.terminate()

@@ -34,7 +34,8 @@ function operandOf(side: unknown, frame: Frame): Field | undefined {
 }
 
 function binary(frame: Frame, left: Field | undefined, leftName: string, { operator, right: side }: Options): Field | null {
-  const [sign, right] = [text(operator) || '+', operandOf(side, frame)]
+  const sign = text(operator) || '+'
+  const right = operandOf(side, frame)
   if (left === undefined || right === undefined) return null
   return columnOf(`${leftName} ${sign} ${sideOf(side)}`, rowsOf(frame), (i) => {
     const result = operators[sign]!(numberAt(left, i), numberAt(right, i))
@@ -46,7 +47,8 @@ function binary(frame: Frame, left: Field | undefined, leftName: string, { opera
 const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field | null>> = {
   reduceRow(frame, options) {
     const { include, reducer: given, nullValueMode } = record(options['reduce'])
-    const [inputs, reducer] = [inputsOf(texts(include), frame), text(given) || 'sum']
+    const inputs = inputsOf(texts(include), frame)
+    const reducer = text(given) || 'sum'
     const empty = nullValueMode === 'null as zero' ? 0 : null
     // Unlike elsewhere, Grafana counts empty cells here
     const used = reducer === 'count' && nullValueMode !== 'connected' ? 'countAll' : reducer
@@ -58,7 +60,8 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
   },
   unary(frame, options) {
     const { operator, fieldName } = record(options['unary'])
-    const [name, input] = [text(operator) || 'abs', shownAs(text(fieldName), frame)]
+    const name = text(operator) || 'abs'
+    const input = shownAs(text(fieldName), frame)
     if (input?.kind !== 'number') return null
     const total = Number(reduced(input.values.filter(Number.isFinite), 'sum'))
     return columnOf(call(name, text(fieldName)), rowsOf(frame), (i) =>
@@ -92,8 +95,10 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
 }
 
 export const calculateField: Transform = (frames, options) => {
-  const [mode, alias] = [text(options['mode']) || 'reduceRow', text(options['alias'])]
-  const [usesTime, replaces] = [options['timeSeries'] !== false, boolean(options['replaceFields'])]
+  const mode = text(options['mode']) || 'reduceRow'
+  const alias = text(options['alias'])
+  const usesTime = options['timeSeries'] !== false
+  const replaces = boolean(options['replaceFields'])
   const operation = mode === 'binary' ? record(options['binary']) : {}
   const hasConstant = number(record(operation['right'])['fixed'] ?? operation['right']) !== null
   const isForAllNumbers = record(record(operation['left'])['matcher'])['id'] === 'byType'

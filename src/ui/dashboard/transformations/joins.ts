@@ -83,7 +83,8 @@ function paired([leftKey, ...left]: Keyed, [rightKey, ...right]: Keyed, isOuter:
 
 export const joinByField: Transform = (frames, options) => {
   if (frames.length < 2) return frames
-  const [by, mode] = [text(options['byField']), text(options['mode']) || 'outer']
+  const by = text(options['byField'])
+  const mode = text(options['mode']) || 'outer'
   const tables = frames.flatMap((frame): Keyed[] => {
     const key = frame.fields.find((field) => (by === '' ? isTime(field) : isNamed([by], field, frame)))
     return key === undefined ? [] : [[key, ...frame.fields.filter((field) => field !== key)]]

@@ -17,7 +17,8 @@ const emptyValues: Readonly<Record<string, Cell>> = { zero: 0, true: 'true', fal
 const hasLabels = ({ labels }: Field): boolean => Object.keys(labels).length > 0
 
 export const labelsToFields: Transform = (frames, options) => {
-  const [kept, valueLabel] = [texts(options['keepLabels']), text(options['valueLabel'])]
+  const kept = texts(options['keepLabels'])
+  const valueLabel = text(options['valueLabel'])
   if (options['mode'] === 'rows') {
     const series = frames.flatMap((frame) =>
       frame.fields.filter(hasLabels).map((field) => ({ ...field, ref: frame.ref, name: nameOf(field, frame) })),
@@ -47,7 +48,8 @@ export const seriesToRows: Transform = (all) => {
   if (!frames.every(({ fields }) => fields.some(isTimeAxis) && fields.some(({ kind }) => kind === 'number'))) return frames
   const [times, names, values]: [Cell[], Cell[], Cell[]] = [[], [], []]
   for (const frame of frames) {
-    const [time, others] = [frame.fields.find(isTime)!, frame.fields.filter((field) => !isTime(field))]
+    const time = frame.fields.find(isTime)!
+    const others = frame.fields.filter((field) => !isTime(field))
     const name = others.map((field) => nameOf(field, frame)).join(', ')
     for (const i of rowsOf(frame)) {
       times.push(time.values[i]!)

@@ -27,7 +27,8 @@ const isOfQuery = (selection: string, { ref }: Frame): boolean =>
   selection.startsWith('/') ? tests(selection, ref) : selection.split('|').includes(ref)
 
 const filterByRefId: Transform = (frames, options) => {
-  const [include, exclude] = [text(options['include']), text(options['exclude'])]
+  const include = text(options['include'])
+  const exclude = text(options['exclude'])
   return frames.filter((frame) => (include === '' || isOfQuery(include, frame)) && (exclude === '' || !isOfQuery(exclude, frame)))
 }
 

@@ -4,7 +4,11 @@ import { chosenZone } from '../../text.ts'
 import { dateText } from '../../time/date-format.ts'
 import { digits, type Format } from './digits.ts'
 
-const [minute, hour, day, week, year] = [60, 3_600, 86_400, 604_800, 31_536_000]
+const minute = 60
+const hour = 3_600
+const day = 86_400
+const week = 604_800
+const year = 31_536_000
 const secondsOf = { ns: 1e-9, µs: 1e-6, ms: 1e-3, s: 1, min: minute, hour, day, week, year }
 type Span = keyof typeof secondsOf
 

@@ -39,7 +39,8 @@ export const formats: Readonly<Record<Exclude<VariableFormat, 'text'>, Format>> 
     return isList ? `("${escaped.join('" OR "')}")` : escaped.join()
   },
   date({ values }, parameters) {
-    const [ms, pattern] = [Number.parseInt(values.join()), parameters.join(':') || 'iso']
+    const ms = Number.parseInt(values.join())
+    const pattern = parameters.join(':') || 'iso'
     if (pattern === 'iso') return new Date(ms).toJSON() ?? 'NaN'
     return pattern === 'ms' ? String(ms) : pattern === 'seconds' ? String(Math.round(ms / 1000)) : dateText(ms, pattern)
   },

@@ -85,7 +85,8 @@ function replaced(text: string, scope: Scope, plain: (held: Held) => string): st
   return text.replace(
     reference,
     (whole: string, a?: string, b?: string, format1?: string, c?: string, field?: string, format2?: string) => {
-      const [name, format] = [`${c}.${field}` in scope ? `${c}.${field}` : (a ?? b ?? c)!, format1 ?? format2]
+      const name = `${c}.${field}` in scope ? `${c}.${field}` : (a ?? b ?? c)!
+      const format = format1 ?? format2
       if (!Object.hasOwn(scope, name)) return whole
       if (format !== undefined) return formatted(name, format, scope)
       const held = scope[name]!
@@ -136,7 +137,8 @@ const onlyVariable = /^(?:\$\w+|\$\{\w+\}|\[\[\w+\]\])$/
 export function inExpression(text: string, scope: Scope): string {
   return text.replace(tokens, (token: string, operator: string = '', space: string = '', literal?: string) => {
     if (literal === undefined) return interpolated(token, scope, '')
-    const [quote, content] = [literal[0]!, literal.slice(1, -1)]
+    const quote = literal[0]!
+    const content = literal.slice(1, -1)
     const printed = (comparison: string, value: string): string => `${comparison}${space}${quote}${value}${quote}`
     const held = operator !== '' && onlyVariable.test(content) ? scope[namesIn(content)[0]!] : undefined
     if (typeof held !== 'object' || !isForRegex(held)) return printed(operator, interpolated(content, scope, quote))

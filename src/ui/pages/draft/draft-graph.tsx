@@ -99,7 +99,9 @@ function shadesOf({ alerts }: RuleBacktest, endMs: number): Shade[] {
     ]),
   )
   const shades: Shade[] = []
-  let [active, firing, fromMs] = [0, 0, 0]
+  let active = 0
+  let firing = 0
+  let fromMs = 0
   for (const change of changes.sort((a, b) => a.atMs - b.atMs)) {
     const kind = firing > 0 ? 'bad' : 'waiting'
     const last = shades.at(-1)

@@ -36,7 +36,8 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
   const [quantile, setQuantile] = useParameter('quantile', 'p90')
   const expr = expressionOf(metric, filters, by, quantiles[quantile])
   const sampled = useSampledRange(range, set)
-  const [rangeMs, endMs] = [sampled.endMs - sampled.startMs, range.to === 'now' ? null : sampled.endMs]
+  const rangeMs = sampled.endMs - sampled.startMs
+  const endMs = range.to === 'now' ? null : sampled.endMs
   const stepMs = stepOf({ density: 'medium' }, rangeMs)
   const queries = useQueries({ exprs: [expr], isRange: true, rangeMs, endMs, stepMs, compareMs: 0 }, false)
   const lineName = metric.type === 'histogram' ? (quantile in quantiles ? quantile : 'p90') : lineNames[metric.type]

@@ -42,7 +42,8 @@ export function RoutingTree() {
 const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; inherited: string }>) => (
   <ul>
     {routes.map((route, i) => {
-      const [matchers, receiver] = [matchersOf(route), route.receiver ?? inherited]
+      const matchers = matchersOf(route)
+      const receiver = route.receiver ?? inherited
       const own = settings.flatMap((name) => (route[name] === undefined ? [] : [`${name}: ${[route[name]].flat().join(', ') || '[]'}`]))
       return (
         <li key={i}>

@@ -14,7 +14,8 @@ import { NoRows, OverviewSection } from './section.tsx'
 import { targetChanges } from './target-changes.ts'
 import { ShowMore } from './trends.tsx'
 
-const [firstRows, moreRows] = [7, 50]
+const firstRows = 7
+const moreRows = 50
 const incidentsMax = 200
 /** Changes of targets are found in raw samples, which would be too many for a long range. */
 const targetHours = 3

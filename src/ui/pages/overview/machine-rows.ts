@@ -115,7 +115,8 @@ function withStates(
 ): ReadonlyMap<string, Machine> {
   const machines = new Map<string, Machine>()
   const set = (metric: LabelSet, state: Machine['state']): void => {
-    const [key, labels] = [keyOf(metric), targetLabels(metric)]
+    const key = keyOf(metric)
+    const labels = targetLabels(metric)
     machines.set(key, { key, instance: instanceOf(labels), labels, state, usage: {}, alerts: [], hostname: '', distinction: {} })
   }
   // A sender that dies writes no staleness markers, so queries return its last values for another five minutes

@@ -20,7 +20,8 @@ import styles from './overview-machines.module.css'
 import { NoRows, OverviewSection } from './section.tsx'
 import { ShowMore, sparklinesMax, Trend, TrendTable, useTrends } from './trends.tsx'
 
-const [firstRows, moreRows] = [10, 500]
+const firstRows = 10
+const moreRows = 500
 const alertsMax = 2
 const titles = { cpu: 'CPU', memory: 'Memory', disk: 'Fullest disk' } as const
 const stateNames = { down: 'Down', missing: 'No data', up: 'Up' }

@@ -14,7 +14,8 @@ const isFailure = (status: string): boolean => new RegExp(`^(${failures})$`).tes
 const sourcesMax = 20
 const seriesMax = 2_000
 /** From these shares of errors on, a service is a warning, and then bad. */
-const [warningShare, badShare] = [0.01, 0.05]
+const warningShare = 0.01
+const badShare = 0.05
 
 /** A metric that counts requests. Metrics with the same prefix are about the same requests. */
 export type Source = Readonly<{ name: string; prefix: string; kind: 'counter' | 'summary' | 'classic' | 'native' }>

@@ -19,7 +19,8 @@ const query =
   '{__name__=~"probe_success|probe_http_status_code|probe_duration_seconds"} or on (job, instance) count_over_time(probe_success[1h])'
 /** The worst first. */
 const levels = { down: 'bad', 'no data': 'off', up: 'good' } as const
-const [firstRows, moreRows] = [12, 500]
+const firstRows = 12
+const moreRows = 500
 
 export type Site = Readonly<{ labels: LabelSet; selector: string; name: string; state: keyof typeof levels; detail: string; link: string }>
 

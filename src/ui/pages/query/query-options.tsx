@@ -28,7 +28,10 @@ const comparisons = [
 ] as const
 
 export function GraphOptions({ read, set }: Props) {
-  const [isStacked, lowest, compare, showsExemplars] = [isStackedIn(read), lowestOf(read), read('compare'), read('show_exemplars') === '1']
+  const isStacked = isStackedIn(read)
+  const lowest = lowestOf(read)
+  const compare = read('compare')
+  const showsExemplars = read('show_exemplars') === '1'
   const changed = [isStacked, lowest !== null, compare !== '', showsExemplars, resolutionText(readResolution(read)) !== ''].filter(
     Boolean,
   ).length

@@ -27,7 +27,8 @@ type Order = Readonly<{ by: 'series' | 'value' | `label ${string}`; direction: '
 /** Sorting more rows would delay the first view of them. */
 const presortedMax = 2_000
 /** The room that a column for a label needs, and the room that the rest of the page takes. */
-const [labelPx, restPx] = [150, 450]
+const labelPx = 150
+const restPx = 450
 
 /** @param isOrdered whether the expression determines the order of its series. */
 export function ResultTable({ series, isOrdered }: { series: readonly WireSeries[]; isOrdered: boolean }) {

@@ -44,7 +44,8 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
   const { isUnderWay, problem, send } = useOrder(ordered)
   const [shown, more] = useFirst(rules, 100, 500)
   const address = { group: name, file }
-  const [broken, firing] = [rules.filter(isBroken).length, rules.filter((rule) => isInState(rule, 'firing')).length]
+  const broken = rules.filter(isBroken).length
+  const firing = rules.filter((rule) => isInState(rule, 'firing')).length
   const isEditable = saved !== undefined && savesRules(flags, saved.tenant)
   const actions = (isEditable || takesOrders(flags)) && (
     <>

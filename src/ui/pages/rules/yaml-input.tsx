@@ -4,7 +4,8 @@ import { Highlighted } from '../../parts/source-code.tsx'
 import styles from './rule-group.module.css'
 
 /** Longer texts get a plain text area, because the copy is rendered again at each key. */
-const [linesMax, lengthMax] = [999, 50_000]
+const linesMax = 999
+const lengthMax = 50_000
 
 type Props = Readonly<{ label: string; text: string; isReadOnly: boolean; set: (text: string) => void }>
 

@@ -15,7 +15,8 @@ const { receiver } = notification('g')
 
 function peerOf({ clock = simulatedClock(startMs, promisesOnly()), disk = simulatedDisk(seededRng(1)), loadsExpired } = {}) {
   const peer = { clock, disk, broadcasts: [], warnings: 0 }
-  const [logger, metrics] = [{ ...silentLogger, warn: () => peer.warnings++ }, new MetricsRegistry()]
+  const logger = { ...silentLogger, warn: () => peer.warnings++ }
+  const metrics = new MetricsRegistry()
   const options = { clock, logger, metrics, file: { disk, path: '/data/nflog' }, retentionMs: dayMs, maintenanceMs: 1_000 }
   const log = new NotificationStore(options, loadsExpired)
   log.broadcast = (data) => peer.broadcasts.push(data)

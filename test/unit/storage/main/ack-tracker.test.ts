@@ -38,7 +38,8 @@ it('does not take an ack from before a record was sent for that of the record', 
 
 it('passes each rejection to the append that has the sample', async () => {
   const { begin, clock, ack, results, handle, open } = scriptedAppender()
-  const [spans, buckets] = [[], new Float64Array(0)]
+  const spans = []
+  const buckets = new Float64Array(0)
   const counts = { isFloat: false, schema: 0, zeroThreshold: 0, zeroCount: 0, count: 0, sum: 0, customBounds: null, counterReset: 0 }
   const histogram = { ...counts, positiveSpans: spans, negativeSpans: spans, positiveBuckets: buckets, negativeBuckets: buckets }
   const other = open('other')

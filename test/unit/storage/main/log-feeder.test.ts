@@ -11,7 +11,8 @@ import { publisherEpochs } from '../../../../src/storage/shared/publishers.ts'
 import { hasSettled } from '../../../support/storage/settling.ts'
 import { append, bodyOf, filledLog, segmentPath } from '../../../support/storage/watched-log.ts'
 
-const [yes, no] = [() => true, () => false]
+const yes = () => true
+const no = () => false
 const healthyHive = {
   isInUse: yes,
   isPartial: no,
@@ -41,7 +42,10 @@ async function feeding({ records = 0, applied = 0, others }) {
   const worker = { send: ({ kind, shard: _, ...rest }) => got.push([kind, ...Object.values(rest)].join(' ')) }
   const outbox = new WorkerOutbox(clock, (sent) => got.push(sent.map(({ offset }) => offset).join()))
   const owner = { worker, outbox, shards: new Map([[0, held]]) }
-  const [requests, trims, replay, node] = [[], [], { total: 0, done: 0 }, { isStopping: false }]
+  const requests = []
+  const trims = []
+  const replay = { total: 0, done: 0 }
+  const node = { isStopping: false }
   const workers = {
     holds: no,
     hold: async (shard) => void got.push(`open ${shard}`),
@@ -217,7 +221,8 @@ describe('a gap in the log', () => {
 describe('while NATS is down, a replica', () => {
   it('replays its own copy after the log is trimmed up to its snapshot, and continues behind that copy', async () => {
     const { catchUp, received, apply, log, congest } = await feeding({ applied: 1, others: { received: ownCopyUpTo(3) } })
-    const [trim, trims] = [Promise.withResolvers<void>(), []]
+    const trim = Promise.withResolvers<void>()
+    const trims = []
     log.trim = (_, before) => (trims.push(before), trim.promise)
     const caughtUp = catchUp()
     expect([await received(), trims]).toEqual([[], [2]])
@@ -256,7 +261,8 @@ describe('while NATS is down, a replica', () => {
 describe('a replica whose log is lost', () => {
   /** The replica has a snapshot up to 2 and its own copy up to 3. The test decides where it continues. */
   async function joining(records, isInUse) {
-    const [found, reported] = [Promise.withResolvers(), []]
+    const found = Promise.withResolvers()
+    const reported = []
     const continueLog = (_, position) => (reported.push(position), found.promise)
     const world = await feeding({ records, applied: 2, others: { isInUse: () => isInUse, received: ownCopyUpTo(3), continueLog } })
     await world.catchUp()

@@ -85,7 +85,8 @@ describe('a start', () => {
 })
 
 it('reads files of any size, and reuses the memory for those that are about as large', () => {
-  const [disk, buffer] = [simulatedDisk(seededRng(1)), new files.FileBuffer()]
+  const disk = simulatedDisk(seededRng(1))
+  const buffer = new files.FileBuffer()
   const reads = [10, 11, 5, 20].map((size) => {
     disk.write('/file', new Uint8Array(size).fill(size))
     const bytes = buffer.read(disk, '/file')

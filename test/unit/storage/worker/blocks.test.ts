@@ -22,7 +22,9 @@ function start(worker = 0) {
   const shards = new Map([0, 1].map((id) => [id, { id, modulus: 1 }]))
   const stored = [0, 1].map(() => ({ imported: [], losses: [], blocks: [] }))
   const manifests = { of: (id) => stored[id], losses: [], list: vi.fn(), unlist: vi.fn(), expire: vi.fn(), close: vi.fn() }
-  const [metrics, views, onChange] = [new BlockMetrics(), { beforeRemoval: vi.fn() }, vi.fn()]
+  const metrics = new BlockMetrics()
+  const views = { beforeRemoval: vi.fn() }
+  const onChange = vi.fn()
   const setup = { dataDirectory: '/data', shardsTotal: 2, worker, hive: 'h' }
   const blocks = new WorkerBlocks({ disk, views, setup, log: silentLogger, metrics, shards, manifests, onChange, onReload: () => {} })
   const write = (name, shard, { minTime = 100, hive = 'h', ...compaction } = {}) => {
@@ -115,7 +117,9 @@ it.each([
 
 it('never takes a block that cannot be opened for a written one', () => {
   const { disk, blocks, metrics, write } = start()
-  const [intact, old, fresh] = [write('a', 0, { sources: [ulidFrom(1, 'source')] }), write('b', 0), write('c', 0)]
+  const intact = write('a', 0, { sources: [ulidFrom(1, 'source')] })
+  const old = write('b', 0)
+  const fresh = write('c', 0)
   for (const ulid of [old, fresh]) disk.write(`/data/${ulid}/index`, Uint8Array.of(1))
   expect(() => blocks.addWritten(fresh)).toThrow('cannot open the new block')
   expect(blocks.broken.size).toBe(0)
@@ -151,7 +155,8 @@ it.each([
   const { blocks, shards, add } = start()
   const [own, , foreign] = [add('a', 0), add('b', 1), add('f', null, { minTime: 500 })]
   shards.delete(1)
-  const [counts, selectors] = [[], [[compileMatcher({ name: 'i', kind: '=', value: '3' })]]]
+  const counts = []
+  const selectors = [[compileMatcher({ name: 'i', kind: '=', value: '3' })]]
   const lengths = [[], selectors].map((some) => [...blocks.labelValues('i', some, 0, endMs, (count) => counts.push(count))].length)
   blocks.selectEach(selectors, 0, endMs, (set) => counts.push(set.length))
   expect([lengths, counts]).toEqual(

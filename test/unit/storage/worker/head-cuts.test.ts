@@ -15,7 +15,9 @@ import { VirtualClock } from '../../../support/virtual-clock.ts'
 function start(...windows: number[]) {
   const { disk, shard } = startParts()
   applyNext(shard, { names: ['a'], samples: windows.map((window) => [0, window * windowMs]) })
-  const [clock, metrics, onCut] = [new VirtualClock(), new BlockMetrics(), vi.fn()]
+  const clock = new VirtualClock()
+  const metrics = new BlockMetrics()
+  const onCut = vi.fn()
   const written = []
   const blocks = {
     isPresent: (ulid) => written.includes(ulid),

@@ -29,7 +29,8 @@ const loss = { id: 'lost', shard: 0, startMs: 0, endMs: 50, ledgerLength: 0, del
 function start() {
   const disk = simulatedDisk(seededRng(1))
   for (const path of ['/data', '/out']) makeDurableDirectory(disk, path)
-  const [open, manifest] = [[], { losses: [loss, { id: 'other' }], ledger: [], blocks: [] }]
+  const open = []
+  const manifest = { losses: [loss, { id: 'other' }], ledger: [], blocks: [] }
   const shard = { id: 0, modulus: 1, minTime: 300, head: { outOfOrder: { oldestTime: () => Infinity } } }
   const write = (directory, times, { series = 1, ...meta } = {}) => {
     const rows = Array.from({ length: series }, (_, i) => ({ labels: { i: String(i) }, samples: times.map((timeMs) => [timeMs, 1]) }))
@@ -178,7 +179,8 @@ it.each([
   ['the manifest', (rig, ulid) => rig.manifest.blocks.push({ source: ulid }), false],
   ['a compacted block', (rig, ulid) => rig.add([1], { compaction: newCompaction(ulid) }), false],
 ])('replicas choose the same name, unless it is taken: by %s', (_, take, isSame) => {
-  const [first, second] = [start(), start()]
+  const first = start()
+  const second = start()
   first.install(first.download())
   take(second, first.open[0].meta.ulid)
   second.install(second.download())

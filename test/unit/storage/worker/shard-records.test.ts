@@ -39,7 +39,9 @@ function tagged(replica) {
 describe('publishers', () => {
   it('a newer epoch ends the refs of the older one, whose records are then refused', () => {
     const { shard } = startParts()
-    const [old, newer, ofOtherNode] = [publisherOf(1, 4), publisherOf(1, 5), publisherOf(2, 1)]
+    const old = publisherOf(1, 4)
+    const newer = publisherOf(1, 5)
+    const ofOtherNode = publisherOf(2, 1)
     applyNext(shard, first, old)
     applyNext(shard, { names: ['b'] }, ofOtherNode)
     expect([shard.hasPassed(old, 1), shard.hasPassed(old, 2), shard.hasPassed(newer, 1)]).toEqual([true, false, false])

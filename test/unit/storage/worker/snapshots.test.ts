@@ -74,7 +74,9 @@ describe.each([
 it('a snapshot in the background goes before a compaction, syncs its file once, and frees its buffer', async () => {
   const { disk, jobs, start, finish, trims } = started()
   jobs.start('compaction', range(0, 1000).map(() => undefined).values(), { urgent: false }) // prettier-ignore
-  const [open, calls, buffers] = [disk.open.bind(disk), [], new Set()]
+  const open = disk.open.bind(disk)
+  const calls = []
+  const buffers = new Set()
   disk.onOperation = (operation, path) => path.includes('/snapshot-') && calls.push(operation)
   disk.open = (path, mode) => {
     const file = open(path, mode)

@@ -7,7 +7,8 @@ import { usePanelAnswer } from '../../../../src/ui/dashboard/panels/data.ts'
 /** @param expr differs between tests, because responses are cached. */
 function open(expr: string) {
   const sent = []
-  const [root, state] = [{}, { current: null }]
+  const root = {}
+  const state = { current: null }
   const clock = vi.spyOn(Date, 'now')
   vi.stubGlobal('document', {})
   vi.stubGlobal('window', { setTimeout: () => 0 })

@@ -87,11 +87,9 @@ it.each([
 })
 
 it('are loaded after those that they ask for, also in a circle', () => {
-  const [a, b, c] = [
-    variable({ name: 'a', query: 'f($b)' }),
-    variable({ name: 'b', query: 'f($a)' }),
-    variable({ name: 'c', query: 'f($b)' }),
-  ]
+  const a = variable({ name: 'a', query: 'f($b)' })
+  const b = variable({ name: 'b', query: 'f($a)' })
+  const c = variable({ name: 'c', query: 'f($b)' })
   expect(inOrder([a, b, c]).map((wave) => wave.map(({ name }) => name))).toEqual([['a'], ['b'], ['c']])
   expect(inOrder([c, variable({ name: 'b' })]).map((wave) => wave.map(({ name }) => name))).toEqual([['b'], ['c']])
 })

@@ -11,7 +11,9 @@ import { Picker } from './picker.tsx'
 import { isOutcome } from './recipe.ts'
 
 const statusClasses = Object.entries({ '5..': '5xx (server errors)', '4..': '4xx (client errors)', '2..': '2xx (successes)' })
-const [loadedMax, listedMax, unfilteredMax] = [5_000, 100, 10]
+const loadedMax = 5_000
+const listedMax = 100
+const unfilteredMax = 10
 
 /** The alternatives of a matcher, each as a regular expression. */
 const patternsOf = ({ value, isRegex }: Matcher): readonly string[] =>

@@ -33,7 +33,8 @@ export function coloringOf({ kind, field, options }: PanelData): (typeof colorin
 export function Colors({ draft, panel, result, isBusy, apply }: SettingsProps) {
   const [count, setCount] = useState(seriesStep)
   const { theme } = usePageColors()
-  const [scheme, coloring] = [schemeOf(panel), coloringOf(panel)]
+  const scheme = schemeOf(panel)
+  const coloring = coloringOf(panel)
   const fixed = new Map(
     panel.overrides.flatMap(({ matcher, match, field }) =>
       matcher === 'byName' && field.color !== undefined ? [[match[0]!, field.color] as const] : [],

@@ -63,7 +63,9 @@ function Variable({ draft, variable }: Readonly<{ draft: Draft; variable: Variab
 
 function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly string[] }>) {
   const [form, change, discard] = useForm('new variable', { type: 'query' as VariableType, label: '', content: '' })
-  const [type, label, content] = [form.type, form.label.trim(), form.content.trim()]
+  const type = form.type
+  const label = form.label.trim()
+  const content = form.content.trim()
   const isQuery = type === 'query'
   const labels = useApi<readonly string[]>('api/v1/labels', { limit: '1000' }).answer?.data ?? []
   const name = label.replace(/^[$_]+|_+$/g, '')
